@@ -11,6 +11,7 @@ import {
   type NodeRequest,
   type NodeView,
   type ObstaclesChanged,
+  type PeerUnreadable,
   type ProcessEnded,
   type PlacementRules,
   type PlannedAction,
@@ -44,6 +45,7 @@ export type EngineInput =
   | Extract<PolicyInput, { readonly kind: "watchdog.reported" | "mailbox.read" | "state.saved" }>
   | ObstaclesChanged
   | ProcessEnded
+  | PeerUnreadable
   | Reconfigured
   /** What the host has measured about this node: every keepalive, and at once when a network interface loses or regains its link. */
   | { readonly kind: "self.observed"; readonly observed: SelfObserved }

@@ -187,6 +187,7 @@ class Policy implements PolicyMachine {
 
   private decide(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
     this.chooseProtocol(nodes);
+    this.ownership.unreadable.step(input, nodes, nowMs);
     const owned = this.owned(nodes);
     // Requests that concern placement, the cluster record, and changes of the configuration.
     const left = this.placement.handle(input, owned, nowMs);

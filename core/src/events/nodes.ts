@@ -90,6 +90,15 @@ export const MACHINE_EVENTS = {
   "medium.failed": event("warn", { ...MEDIUM, ...REASON }, "cannot use {medium}: {reason}"),
   "medium.recovered": event("info", MEDIUM, "can use {medium} again"),
   "medium.send-failed": event("warn", { ...MEDIUM, ...REASON }, "could not send on {medium}: {reason}"),
+  "node.unreadable": event(
+    "warn",
+    { node: "text", ...REASON },
+    "gets frames from {node} that it cannot open: {reason}",
+    {
+      meaning:
+        "The two nodes differ in their keys or in `security`. This node takes no group that the other may run, unless it has a majority or has fenced it.",
+    },
+  ),
   "frame.refused": event(
     "warn",
     {

@@ -176,7 +176,18 @@ export type PolicyInput =
   | { readonly kind: "witness.answered"; readonly id: number; readonly answer: unknown }
   | ObstaclesChanged
   | ProcessEnded
+  | PeerUnreadable
   | Reconfigured;
+
+/** A frame has come from a peer, and its key or its kind of protection is not this node's. Repeated while such frames arrive. */
+export interface PeerUnreadable {
+  readonly kind: "peer.unreadable";
+  readonly node: string;
+  /** Why it was refused, as in the event `frame.refused`. */
+  readonly reason: string;
+  /** The medium has authenticated the sender. False: the frame only has the peer's address. */
+  readonly isCertain: boolean;
+}
 
 /** The main process of a resource has ended, and not by a stop. Only a `status` tells whether the resource has failed. */
 export interface ProcessEnded {

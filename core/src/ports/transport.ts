@@ -37,6 +37,7 @@ export interface Transport extends Startable {
    * `form`: the medium can only carry frames in this form, by which it recognises the end of a frame. Messages without that form are not sent on it.
    * Absent: netstring.
    * `peer`: the medium only reaches this node, so messages for other nodes are not sent on it. Absent: it reaches several nodes, or this is unknown.
+   * `exclusive`: the medium leads to one node, which has no other medium, as a node in a function.
    * `packetBytes`: a larger frame would need IP fragments, which many paths drop. The medium gets one only while a peer runs heartbeat, or Systole
    * 1.0 or earlier. Absent: `maxFrameBytes`.
    */
@@ -46,6 +47,7 @@ export interface Transport extends Startable {
     readonly probe?: string;
     readonly form?: "string";
     readonly peer?: string;
+    readonly exclusive?: boolean;
   };
   attach(receiver: FrameReceiver): void;
   /**

@@ -154,12 +154,7 @@ class RunningCluster implements Cluster {
       recipientOf(name, composed.get(Notifier, name), host.clock),
     );
     this.sealer = sealerOf(model, composed);
-    this.media = mediaOf(model, composed, {
-      received: (link, message) => this.driver.input({ kind: "frame.received", link, message }),
-      hinted: (link, node) => this.driver.input({ kind: "link.hinted", link, node }),
-      isNode: (name) => this.nodeNames.has(name) || name in (this.engine.view().record?.deleted ?? {}),
-      event: (event) => this.sift(event, (sifted) => this.record(sifted)),
-    });
+    this.media = this.composeMedia();
     this.transports = new RunningTransports({ model, plugins, host, composed, media: this.media });
     this.driver = this.composeDriver();
     services.access.open(this.engine, this.driver, this);
@@ -186,6 +181,7 @@ class RunningCluster implements Cluster {
     const reported = this.services.problems.sentences();
     return {
       ...view,
+      nodes: this.media.withPossibleLinks(view.nodes),
       ...(reported.length > 0 && { problems: [...(view.problems ?? []), ...reported] }),
       counters: this.media.counters(),
       // There may be a thousand, and most callers want the groups.
@@ -263,6 +259,24 @@ class RunningCluster implements Cluster {
     const none = { ok: false, reason: "frames are not sealed here; docs/security.md says how to begin" };
     const isPointless = this.keys() === undefined && request.kind === "rotate";
     return (isPointless ? undefined : this.sealer?.change(request)) ?? Promise.resolve(none);
+  }
+
+  private composeMedia(): Media {
+    return mediaOf(this.model, this.composed, {
+      received: (link, message) => this.driver.input({ kind: "frame.received", link, message }),
+      hinted: (link, node) => this.driver.input({ kind: "link.hinted", link, node }),
+      isNode: (name) => this.nodeNames.has(name) || name in (this.engine.view().record?.deleted ?? {}),
+      unreadable: (from, reason) => {
+        const input = this.unwelcome.unreadable(
+          from,
+          reason,
+          this.configuration.model,
+          this.host.clock.nowMs(),
+        );
+        if (input !== undefined) this.driver.input(input);
+      },
+      event: (event) => this.sift(event, (sifted) => this.record(sifted)),
+    });
   }
 
   private composeSuccessor({ generation }: Identity): Successor {

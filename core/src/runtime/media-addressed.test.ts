@@ -1,6 +1,12 @@
 // A message for one node is only sent on media that may reach it.
 import { expect, it } from "vitest";
-import { textMessage, type Authenticator, type Transport } from "../ports/index.js";
+import {
+  textMessage,
+  type Authenticator,
+  type FrameReceiver,
+  type NodeView,
+  type Transport,
+} from "../ports/index.js";
 import { Media } from "./media.js";
 
 const authenticator: Authenticator = {
@@ -42,4 +48,32 @@ it("leaves out a medium that only reaches another node", () => {
   expect(sent.splice(0)).toEqual(["eth0 to charlie"]);
   media.send(message, undefined);
   expect(sent).toEqual(["eth0 to bravo", "eth0 to charlie", "eth1 to all"]);
+});
+
+it("knows that a node behind an exclusive medium has no other link, and that no other node is behind it", () => {
+  let receiver: FrameReceiver | undefined;
+  const http: Transport = {
+    ...transport("http:far", undefined, []),
+    supports: { maxFrameBytes: 65_507, exclusive: true },
+    attach: (given) => (receiver = given),
+    send: async (frame) => receiver?.frame(frame, "url"),
+  };
+  const media = new Media({
+    transports: [transport("eth0", undefined, []), http],
+    authenticator,
+    self: "alpha",
+    innerSignature: false,
+    compression: undefined,
+    isNode: () => true,
+    received: () => undefined,
+    event: () => undefined,
+  });
+  const links = [{ name: "eth0" }, { name: "http:far" }];
+  const nodes = ["alpha", "bravo", "cloud"].map((name) => ({ name, links }) as unknown as NodeView);
+  media.send(textMessage({ t: "status", src: "cloud" }), undefined);
+  expect(media.withPossibleLinks(nodes).map((node) => node.links.map(({ name }) => name))).toEqual([
+    ["eth0", "http:far"],
+    ["eth0"],
+    ["http:far"],
+  ]);
 });

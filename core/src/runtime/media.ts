@@ -8,6 +8,7 @@ import {
   type EngineEvent,
   type FrameKind,
   type Message,
+  type NodeView,
   type Transport,
   errorText,
 } from "../ports/index.js";
@@ -38,8 +39,13 @@ export interface MediaInit extends FramingInit {
   readonly isNode?: undefined | ((name: string) => boolean);
   /** A medium reports that a node seems to have disconnected. */
   readonly hinted?: undefined | ((link: string, node: string) => void);
+  /** A frame of Systole or heartbeat was refused for its key, or for being sealed or not. `from` is as the medium reports it. */
+  readonly unreadable?: undefined | ((from: string, reason: string) => void);
   readonly event: (event: EngineEvent) => void;
 }
+
+/** A replayed frame says nothing about the present, and the owner of a revoked key is no peer any more. */
+const OTHER_KEY: ReadonlySet<string> = new Set(["unknown-key", "mismatch", "not-for-us", "not-sealed"]);
 
 export class Media {
   private sent = 0;
@@ -49,6 +55,8 @@ export class Media {
   private readonly failing = new Set<Transport>();
   private readonly framing: Framing;
   private transports: readonly Transport[];
+  /** By exclusive medium: the node that was heard on it. */
+  private readonly farEnds = new Map<string, string>();
   private open = true;
   /** A sealed frame that only an older node would send in one piece has arrived since the last greeting. */
   private greetsWhole = false;
@@ -130,6 +138,19 @@ export class Media {
     return found;
   }
 
+  /** The nodes without the links that cannot exist: an exclusive medium reaches one node, and no other medium reaches that one. */
+  withPossibleLinks(nodes: readonly NodeView[]): readonly NodeView[] {
+    const exclusive = this.transports.flatMap(({ medium, supports }) => (supports.exclusive ? medium : []));
+    if (exclusive.length === 0) return nodes;
+    return nodes.map((node) => {
+      if (node.name === this.init.self) return node;
+      const own = exclusive.filter((medium) => this.farEnds.get(medium) === node.name);
+      const isPossible = (link: string): boolean =>
+        own.length > 0 ? own.includes(link) : !exclusive.includes(link);
+      return { ...node, links: node.links.filter(({ name }) => isPossible(name)) };
+    });
+  }
+
   /** As `Transport.sendAlsoTo`, on each medium that hears the node from there. */
   sendAlsoTo(node: string, address: string): void {
     for (const transport of this.transports)
@@ -173,8 +194,11 @@ export class Media {
   private incoming(transport: Transport, bytes: Uint8Array, from: string): void {
     if (!this.open) return;
     this.greetsWhole ||= claimsSealed(bytes) && bytes.length > packetBytesOf(transport);
-    const refuse = (reason: string) =>
+    const refuse = (reason: string): void => {
       this.refuse({ medium: transport.medium, from, reason, bytes: bytes.length });
+      if (OTHER_KEY.has(reason)) this.init.unreadable?.(from, reason);
+      else if (reason === "not-a-frame" && claimsSealed(bytes)) this.init.unreadable?.(from, "sealed");
+    };
     for (const opened of this.framing.open(bytes, transport)) {
       if (opened.ok) this.believe(transport, opened, from);
       else refuse(opened.reason);
@@ -195,8 +219,10 @@ export class Media {
   ): void {
     this.receivedFrames += 1;
     const node = textField(message, "src")?.toLowerCase();
-    if (node !== undefined && node !== this.init.self && this.init.isNode?.(node) === true)
+    if (node !== undefined && node !== this.init.self && this.init.isNode?.(node) === true) {
       transport.heardFrom?.(node, from);
+      if (transport.supports.exclusive === true) this.farEnds.set(transport.medium, node);
+    }
     this.init.received(link, message);
   }
 

@@ -144,7 +144,7 @@ export const messageCodec: MessageCodec = {
 export function mediaOf(
   model: ClusterModel,
   composed: ComposedPlugins,
-  outlets: Pick<MediaInit, "received" | "hinted" | "isNode" | "event">,
+  outlets: Pick<MediaInit, "received" | "hinted" | "isNode" | "unreadable" | "event">,
 ): Media {
   const { authenticator, transports } = model.providers;
   return new Media({
@@ -157,6 +157,7 @@ export function mediaOf(
     received: outlets.received,
     isNode: outlets.isNode,
     hinted: outlets.hinted,
+    unreadable: outlets.unreadable,
     event: (event) => {
       if (event.name !== "frame.refused" || model.logsRefusedFrames !== false) outlets.event(event);
     },

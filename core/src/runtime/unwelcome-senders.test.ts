@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import type { EngineEvent } from "../ports/index.js";
+import type { ClusterModel } from "./cluster-model.js";
 import { UnwelcomeSenders } from "./unwelcome-senders.js";
 
 const refused = (from: string, reason = "mismatch"): EngineEvent => ({
@@ -57,4 +58,15 @@ it("stays quiet when the senders' addresses are forged", () => {
 
 it("lets other events pass", () => {
   expect(reported(3, () => [{ name: "node.late", level: "warn", fields: { node: "a" } }])).toHaveLength(3);
+});
+
+it("attributes a frame only to a peer that is configured with its address, and not for each packet", () => {
+  const nodeAddresses = { alpha: ["192.0.2.1"], bravo: ["192.0.2.2", "2001:db8::2"] };
+  const model = { self: "alpha", nodes: ["alpha", "bravo"], nodeAddresses, timings: { keepaliveMs: 1000 } };
+  const senders = new UnwelcomeSenders();
+  const nodeOf = (from: string, nowMs: number) =>
+    senders.unreadable(from, "mismatch", model as unknown as ClusterModel, nowMs)?.node;
+  expect(["192.0.2.1:694", "192.0.2.22:694"].map((from) => nodeOf(from, 0))).toEqual([undefined, undefined]);
+  expect([0, 100, 600].map((nowMs) => nodeOf("192.0.2.2:694", nowMs))).toEqual(["bravo", undefined, "bravo"]);
+  expect(nodeOf("[2001:db8::2]:694", 2000)).toBe("bravo");
 });

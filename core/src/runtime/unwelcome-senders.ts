@@ -1,6 +1,7 @@
 // A host that sends what this node refuses goes on doing so for months: usually it belongs to another cluster on the same network. That is one fact,
 // not news with each packet. So each sender is reported once, with the likely cause, and after that once an hour with a count.
-import type { EngineEvent } from "../ports/index.js";
+import type { EngineEvent, PeerUnreadable } from "../ports/index.js";
+import type { ClusterModel } from "./cluster-model.js";
 
 const REPEAT_MS = 3_600_000;
 /** A sender that was silent for this long is reported again at once. */
@@ -35,6 +36,22 @@ interface Sender {
 
 export class UnwelcomeSenders {
   private readonly senders = new Map<string, Sender>();
+  /** By peer: when the engine was last told of a frame from its address. */
+  private readonly toldAtMs = new Map<string, number>();
+
+  /** The input for a frame that could not be opened, at most twice in a keepalive. Undefined: no peer is configured with the sender's address. */
+  unreadable(from: string, reason: string, model: ClusterModel, nowMs: number): PeerUnreadable | undefined {
+    const { self, nodeAddresses = {}, timings } = model;
+    const host = from
+      .replace(/:\d+$/, "")
+      .replace(/^\[(.*)\]$/, "$1")
+      .replace(/%.*/, "");
+    const node = model.nodes.find((name) => name !== self && nodeAddresses[name]?.includes(host));
+    if (node === undefined || nowMs < (this.toldAtMs.get(node) ?? -Infinity) + timings.keepaliveMs / 2)
+      return undefined;
+    this.toldAtMs.set(node, nowMs);
+    return { kind: "peer.unreadable", node, reason, isCertain: false };
+  }
 
   /** The event as it is to be reported. Undefined: it is only counted. Events of other kinds pass unchanged. */
   sift(event: EngineEvent, nowMs: number): EngineEvent | undefined {

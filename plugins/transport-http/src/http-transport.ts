@@ -46,7 +46,7 @@ interface Life {
 
 export class HttpTransport implements Transport {
   readonly medium: string;
-  readonly supports = { maxFrameBytes: MAX_EXCHANGED_FRAME_BYTES };
+  readonly supports = { maxFrameBytes: MAX_EXCHANGED_FRAME_BYTES, exclusive: true };
   readonly #init: HttpTransportInit;
   readonly #fetch: Fetch;
   #receiver: FrameReceiver | undefined;

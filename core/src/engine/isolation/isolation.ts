@@ -9,6 +9,7 @@ import type {
   NodeView,
   PolicyOutput,
   SelfJudgement,
+  VotingRule,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import type { Lease } from "../watchdog/lease.js";
@@ -41,6 +42,8 @@ export interface IsolationInit {
   /** Undefined: isolation is not judged, and nothing is restricted. */
   readonly deadMs?: number | undefined;
   readonly quorum: boolean;
+  /** Absent: the quorum counts no votes. */
+  readonly voting?: VotingRule | undefined;
   /** Absent: no fence ends in the watchdog. */
   readonly lease?: Lease | undefined;
   readonly nextId: () => number;
@@ -131,6 +134,14 @@ export class IsolationWatch {
   /** A node that is isolated or has no quorum must not fence. */
   mayFence(): boolean {
     return this.standing.take !== "no";
+  }
+
+  /** This side has a quorum that no other side can have. */
+  hasSoleQuorum(nowMs: number): boolean {
+    const { poll, init } = this;
+    if (poll?.verdict(nowMs) !== "granted") return false;
+    const isSplit = init.voting?.splitsInTwo === true && this.members().length === 2;
+    return poll.grantsToOne() || (init.voting !== undefined && !isSplit);
   }
 
   /** Whether the quorum answers this node once the leaving nodes are gone. Undefined: not known yet. */

@@ -148,7 +148,8 @@ function decideConflict(
 export function takeoverBlocker(group: GroupFacts, gone: Reason, world: World): NextClaim {
   const { owner } = group.claim;
   if (world.standing.take === "no") return { waiting: joined(`${gone.text}; ${world.standing.why}`, gone) };
-  const stuck = mayRunStuck(group, world);
+  const isFree = owner === undefined || peerOf(world, owner)?.state === "dead";
+  const stuck = mayRunStuck(group, world) ?? (isFree ? mayRunUnreadable(world) : undefined);
   if (stuck !== undefined) return { waiting: stuck };
   if (owner !== undefined && world.mustBeFenced.has(owner))
     return { waiting: because("fencing", [owner], `${owner} must be fenced first`) };
@@ -267,10 +268,23 @@ function mayRunStuck({ cannotStopOn }: GroupFacts, world: World): Reason | undef
   );
 }
 
+function mayRunUnreadable(world: World): Reason | undefined {
+  for (const [name, reason] of world.unreadable ?? [])
+    if (peerOf(world, name)?.state === "dead")
+      return because(
+        "unheard",
+        [name],
+        `${name} sends frames that this node cannot open (${reason}), so it may run there; give both the same keys and \`security\`, or run \`systole takeover\` if it runs nothing`,
+      );
+  return undefined;
+}
+
 /** What keeps this node from starting a group that it has claimed; undefined: nothing. */
 function startBlocker(group: GroupFacts, world: World): Reason | undefined {
   const heard = mayRunUnheard(group, world) ?? mayRunSilent(group, world) ?? mayRunStuck(group, world);
   if (heard !== undefined) return heard;
+  const unreadable = group.isOld ? mayRunUnreadable(world) : undefined;
+  if (unreadable !== undefined) return unreadable;
   const [rival] = group.isOld ? world.rivals : [];
   if (rival !== undefined)
     return because(

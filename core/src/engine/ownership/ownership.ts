@@ -29,12 +29,14 @@ import { delayed, planMove } from "./older-owners.js";
 import { PlannedChanges } from "./planned-change.js";
 import { ReportPublisher } from "./report-publisher.js";
 import { raceAgainst, SilentNodes } from "./silent-nodes.js";
+import { UnreadablePeers } from "./unreadable-peers.js";
 import { viewOf } from "./view.js";
 import { deadAmong, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
 
 export class Ownership implements Protocol {
   private readonly groups: readonly GroupClaim[];
   readonly reports: PeerReports;
+  readonly unreadable: UnreadablePeers;
   private standing: Standing;
   private readonly accusations: SilentNodes;
   private leaving = false;
@@ -51,6 +53,7 @@ export class Ownership implements Protocol {
   constructor(private readonly init: OwnershipInit) {
     const { policy, emit } = init;
     this.reports = new PeerReports(policy);
+    this.unreadable = new UnreadablePeers({ ...policy, emit });
     this.groups = init.groups;
     this.standing = init.isolation.current();
     this.accusations = new SilentNodes(init.fencing, (node, nodes) =>
@@ -80,7 +83,9 @@ export class Ownership implements Protocol {
       nodes,
       (node) => this.isDeleted(node),
     );
-    this.accusations.advance(this.standing, ours < this.groups.length, nodes, nowMs);
+    // A fence would end a peer that is known to run.
+    if (this.awaited(nowMs) === undefined)
+      this.accusations.advance(this.standing, ours < this.groups.length, nodes, nowMs);
     this.reports.comparePings(pingsOf(nodes), nowMs);
     const isOff = (node: string): boolean => this.init.fencing.isFenced(node);
     this.givingWay.forgetOff(isOff);
@@ -127,6 +132,7 @@ export class Ownership implements Protocol {
 
   isCalm(nowMs: number): boolean {
     const { leaving, standing, reports, groups } = this;
+    if (!this.unreadable.isEmpty()) return false;
     if (leaving || reports.leaving.size > 0 || standing.take === "after a fence") return false;
     return (
       ![...reports.byName().values()].some(({ alone }) => alone) &&
@@ -143,7 +149,11 @@ export class Ownership implements Protocol {
   }
 
   deadline(nowMs: number): number {
-    let next = Math.min(this.reports.deadline(nowMs), this.givingWay.deadline(nowMs));
+    let next = Math.min(
+      this.reports.deadline(nowMs),
+      this.givingWay.deadline(nowMs),
+      this.unreadable.deadline(),
+    );
     for (const group of this.groups) next = Math.min(next, group.deadline(nowMs));
     return next;
   }
@@ -311,12 +321,20 @@ export class Ownership implements Protocol {
       peers: this.reports.peers(nodes, nowMs),
       mustBeFenced: this.unsettled(nodes),
       rivals: this.init.fencing.rivals(),
+      unreadable: this.awaited(nowMs),
       behindSinceMs: this.reports.behindSinceMs(),
       leaving: this.leaving,
       standing: this.standing,
       protection: this.init.watchdog?.protection(nowMs),
       nowMs,
     });
+  }
+
+  /** As `World.unreadable`. */
+  private awaited(nowMs: number): ReadonlyMap<string, string> | undefined {
+    if (this.unreadable.isEmpty() || this.init.isolation.hasSoleQuorum(nowMs)) return undefined;
+    const awaited = this.unreadable.awaited();
+    return awaited.size === 0 ? undefined : awaited;
   }
 
   /** Includes nodes that fell silent in this step, because `node.changed` follows the other inputs of the step. */

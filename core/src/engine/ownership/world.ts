@@ -46,6 +46,8 @@ export interface World {
   readonly mustBeFenced: ReadonlySet<string>;
   /** Dead nodes that are not fenced and could take the same groups as this node, even if they owned none. Empty when a quorum prevents that. */
   readonly rivals: ReadonlySet<string>;
+  /** By peer that may run groups although it is not heard: why its frames cannot be opened. Undefined: none, or the quorum keeps it from serving. */
+  readonly unreadable?: ReadonlyMap<string, string> | undefined;
   /** What isolation permits this node to do. */
   readonly standing: Standing;
   /** Absent: no fence ends in the watchdog. */
@@ -56,7 +58,15 @@ export interface World {
 /** The parts of `World` that ownership has collected itself. */
 export type Observations = Pick<
   World,
-  "peers" | "behindSinceMs" | "leaving" | "standing" | "protection" | "mustBeFenced" | "rivals" | "nowMs"
+  | "peers"
+  | "behindSinceMs"
+  | "leaving"
+  | "standing"
+  | "protection"
+  | "mustBeFenced"
+  | "rivals"
+  | "unreadable"
+  | "nowMs"
 >;
 
 const NO_NODES: ReadonlySet<string> = new Set();
@@ -83,6 +93,7 @@ export function worldOf(
     elsewhereAgainMs: LIMITS.elsewhereAgainMs + LIMITS.elsewhereTurnMs * Math.max(0, order.indexOf(self)),
     mustBeFenced: found.mustBeFenced,
     rivals: quorum === true ? NO_NODES : found.rivals,
+    unreadable: found.unreadable,
     standing: found.standing,
     protection: found.protection,
     nowMs: found.nowMs,

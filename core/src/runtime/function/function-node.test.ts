@@ -1,7 +1,7 @@
 // A node in a function loads its state, steps the engine, saves the state, and then carries out the effects. Tests that order, and hosts that end in
 // between, wrong clocks, and foreign states.
 import { beforeEach, describe, expect, it } from "vitest";
-import { ResourceAgent, type Clock, type Logger, type Plugin } from "../../ports/index.js";
+import { ResourceAgent, SEALED_MAGIC, type Clock, type Logger, type Plugin } from "../../ports/index.js";
 import { functionModel, type FunctionNodeConfig } from "../../host/function-model.js";
 import { InstanceStore, noPrograms } from "../../host/cluster-function.js";
 import { createFunctionNode, type FunctionNode } from "./function-node.js";
@@ -243,4 +243,17 @@ describe("a state that does not belong to this node", () => {
       expect((await cell.inner.load())?.bytes).toEqual(bytes);
     }
   });
+});
+
+it("a node that cannot open the frames of its caller takes nothing until the calls end", async () => {
+  const groups = [{ home: "alpha", resources: [{ name: "service", agent: "agent" }] }];
+  const node = await instance({ ...CONFIG, nodes: ["alpha", "solo"], groups });
+  for (let passedMs = 0; passedMs < 4 * DEAD_MS; passedMs += DEAD_MS / 2) {
+    await node.receive([Uint8Array.from([...SEALED_MAGIC, 1, 2, 3])], "alpha");
+    await live(node, DEAD_MS / 2);
+  }
+  expect(trace).not.toContain("start");
+  expect(node.view()?.groups[0]?.why).toContain("alpha sends frames that this node cannot open (sealed)");
+  await live(node, DEAD_MS);
+  expect(trace).toContain("start");
 });

@@ -77,6 +77,9 @@ export class FunctionNode {
     });
     this.media = mediaOf(model, composed, {
       received: (link, message) => this.heard.push({ kind: "frame.received", link, message }),
+      // The signed call names the sender.
+      unreadable: (node, reason) =>
+        this.heard.push({ kind: "peer.unreadable", node, reason, isCertain: true }),
       event: (event) => this.effects.emit(event),
     });
   }

@@ -101,7 +101,9 @@ function isResumed(engine: Engine, written: unknown): boolean {
 
 /** A node that has just started has requested nothing, so results are ignored. */
 function onlyWords(inputs: readonly EngineInput[]): readonly EngineInput[] {
-  return inputs.filter(({ kind }) => kind === "frame.received" || kind === "tick");
+  return inputs.filter(
+    ({ kind }) => kind === "frame.received" || kind === "peer.unreadable" || kind === "tick",
+  );
 }
 
 function idsOf(inputs: readonly EngineInput[]): ReadonlySet<number> {
