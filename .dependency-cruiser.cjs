@@ -34,6 +34,7 @@ const ENGINE_ROOMS = [
   "placement",
   "home",
   "scores",
+  "arbiter",
 ];
 /** The files beside those folders that all of them may import. The other files there join the folders. */
 const ENGINE_BASE = "limits|lookups|nodes|once-each|operator-requests|protocol|read-json|reason|whole-state";

@@ -63,11 +63,17 @@ const PROGRAMS = [
 const FUNCTIONS = [
   { name: "witness-workers", host: "workers", entry: "witness/dist/workers.js" },
   { name: "witness-lambda", host: "lambda", entry: "witness/dist/lambda-function.js" },
+  { name: "arbiter-workers", host: "workers", entry: "daemon/dist/features/arbiter/on-workers.js" },
+  { name: "arbiter-lambda", host: "lambda", entry: "daemon/dist/features/arbiter/on-lambda.js" },
 ];
 
 /** What a host offers a function. The runtime of Lambda has the clients of AWS. */
 const HOSTS = {
-  workers: { platform: "browser", resolve: { conditionNames: ["workerd", "worker", "browser", "import"] } },
+  workers: {
+    platform: "browser",
+    external: ["node:crypto"],
+    resolve: { conditionNames: ["workerd", "worker", "browser", "import"] },
+  },
   lambda: { platform: "node", external: [/^@aws-sdk\//] },
 };
 

@@ -2,6 +2,7 @@
 import { agents } from "./features/agents/index.js";
 import { alerts } from "./features/alerts/index.js";
 import { apply } from "./features/apply/index.js";
+import { arbiter } from "./features/arbiter/index.js";
 import { check } from "./features/check/index.js";
 import { compat } from "./features/compat/index.js";
 import { completion } from "./features/completion/index.js";
@@ -36,5 +37,5 @@ import { registerFeatures } from "./node/feature.js";
 // prettier-ignore
 registerFeatures([
   init, convert, check, config, simulate, status, doctor, explain, history, report, resources, apply, operate, replicas, record, nodes, sync,
-  jobs, fence, keys, alerts, web, witness, agents, plugin, wire, compat, completion, readiness, reachability, tickle, units, edits,
+  jobs, fence, keys, alerts, web, witness, arbiter, agents, plugin, wire, compat, completion, readiness, reachability, tickle, units, edits,
 ]);

@@ -2,6 +2,7 @@
 // few settings, without configuration files.
 import { type Carrier, Framing, OPERATION_TIMEOUT_MS } from "@systole/core";
 import {
+  arbiterPolicy,
   type Continuation,
   createEngine,
   type Engine,
@@ -142,6 +143,8 @@ export interface Design {
   readonly placement?: PlacementRules;
   /** See `ClusterPlan.guardAfterMs`. */
   readonly guardAfterMs?: number;
+  /** The one of `nodes` that only votes. `placement` must not have it. Default: none. */
+  readonly arbiter?: string;
   /** Nodes that run a modelled heartbeat 3.0.6. Default: none. */
   readonly heartbeats?: readonly string[];
   /** Systole nodes whose messages lack the field `systole`, so that their peers take them for heartbeats. Default: none. */
@@ -281,8 +284,9 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     restored: life.nodes,
     ...(left !== undefined && { continues: { state: left.membership, atMs } }),
   });
-  const { placement } = design;
-  const policy = (placement === undefined ? haresourcesPolicy : placementPolicy).create({
+  const { placement, arbiter } = design;
+  const ofNodes = placement === undefined ? haresourcesPolicy : placementPolicy;
+  const policy = (self === arbiter ? arbiterPolicy : ofNodes).create({
     self,
     nodes,
     groups: design.warm === true ? groups.map(withWarmStart) : groups,
@@ -310,6 +314,7 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     membership,
     policy,
     timings: { keepaliveMs, deadMs },
+    arbiter,
     formerStatusAtMs: life.continues?.atMs,
   });
   return engine;

@@ -103,6 +103,8 @@ export interface EngineInit {
   readonly policy: PolicyMachine;
   /** Thresholds for judging whether this node itself runs late. Absent: it is not judged. */
   readonly timings?: ConditionTimings;
+  /** The member that only votes. Absent: none. */
+  readonly arbiter?: string | undefined;
   /** When the daemon that this one follows sent its last status message. Absent: this daemon begins anew. */
   readonly formerStatusAtMs?: number | undefined;
 }
@@ -154,6 +156,8 @@ class ComposedEngine implements Engine {
   private readonly toPolicy: Turns<PolicyInput> = { taken: false, waiting: [] };
   private readonly condition: SelfCondition | undefined;
   private readonly transfers: Transfers;
+  /** The member that only votes. It stays after its deletion, which membership reports as a death. */
+  private arbiter: string | undefined;
   /** The nodes, or what is known of their versions, have changed in this step. */
   private nodesChanged = false;
   /** The policy's deadline. Undefined: it has had an input since that was computed. */
@@ -165,6 +169,7 @@ class ComposedEngine implements Engine {
   #seen: ClusterView | undefined;
 
   constructor(private readonly init: EngineInit) {
+    this.arbiter = init.arbiter;
     this.condition = init.timings && new SelfCondition(init.timings, init.formerStatusAtMs);
     this.transfers = new Transfers({
       nodes: () => init.membership.view(),
@@ -234,6 +239,11 @@ class ComposedEngine implements Engine {
       case "nodes.edit":
         this.membership(input, now);
         break;
+      case "reconfigured":
+        if (input.arbiter !== undefined || input.nodes?.includes(this.arbiter ?? "") === true)
+          this.arbiter = input.arbiter;
+        this.policy(input, now);
+        break;
       default:
         this.policy(input, now);
     }
@@ -258,8 +268,12 @@ class ComposedEngine implements Engine {
   private nodes(): readonly NodeView[] {
     const { names } = this.transfers.older;
     const nodes = this.init.membership.view();
-    if (names.length === 0) return nodes;
-    return nodes.map((node) => (names.includes(node.name) ? { ...node, older: true } : node));
+    if (names.length === 0 && this.arbiter === undefined) return nodes;
+    return nodes.map((node) => {
+      // No medium of the nodes reaches an arbiter.
+      if (node.name === this.arbiter) return { ...node, kind: "arbiter", links: [] };
+      return names.includes(node.name) ? { ...node, older: true } : node;
+    });
   }
 
   private computeView(): ClusterView {
@@ -336,7 +350,13 @@ class ComposedEngine implements Engine {
         this.notifyClients(output);
         this.nodesChanged = true;
         this.transfers.nodeChanged(output, now.nowMs);
-        return this.policy(output, now);
+        // An arbiter runs nothing, so its silence is no reason for a fence.
+        return this.policy(
+          output.node === this.arbiter && output.reason === "silent"
+            ? { ...output, reason: "stopped" }
+            : output,
+          now,
+        );
       case "link.changed":
         this.effects.push({ kind: "event", event: linkEvent(output) });
         this.notifyClients(output);

@@ -8,6 +8,7 @@ export {
   type EngineInit,
   type EngineInput,
 } from "./engine.js";
+export { arbiterPolicy } from "./arbiter/arbiter.js";
 export { calledWitness } from "./consensus/witnesses.js";
 export { DEFAULT_RULES as DEFAULT_FENCING_RULES } from "./fencing/fence-case.js";
 export { LIMITS, PLACEMENT_LIMITS } from "./limits.js";

@@ -10,7 +10,7 @@ export function hasLeft({ state, reason }: Pick<NodeView, "state" | "reason">): 
   return state === "dead" && reason === "stopped";
 }
 
-/** `nodes` begins with this node. */
+/** The other members, an arbiter included. `nodes` begins with this node. */
 export function peersIn(nodes: readonly NodeView[]): readonly NodeView[] {
-  return nodes.slice(1).filter(({ kind }) => kind === "normal");
+  return nodes.slice(1).filter(({ kind }) => kind !== "ping");
 }

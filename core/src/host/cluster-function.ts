@@ -12,6 +12,7 @@ import {
   type FramesCall,
 } from "../http/index.js";
 import {
+  errorText,
   SystoleError,
   type Clock,
   type Logger,
@@ -86,11 +87,17 @@ export function clusterFunction(init: ClusterFunctionInit): ClusterFunction {
       const others = init.nodes
         .map((name) => name.toLowerCase())
         .filter((name) => name !== init.node.toLowerCase());
-      if (call === undefined || !others.includes(call.from))
+      // An arbiter follows the members of its cluster, and knows them by their keys.
+      if (call === undefined || !(init.arbiterOf !== undefined || others.includes(call.from)))
         throw new RefusedCall(`a call names one of ${others.join(", ")}, and brings frames`);
-      return answerTo(call, await node(), async () => {
-        if (init.finishesFirst === true) await stay(FINISH_MS);
-      });
+      const finish = async (): Promise<void> => (init.finishesFirst === true ? stay(FINISH_MS) : undefined);
+      try {
+        return await answerTo(call, await node(), finish);
+      } catch (error) {
+        // The caller learns only that the call has failed.
+        (init.logger ?? consoleLogger).error("function.failed", { reason: errorText(error) });
+        throw error;
+      }
     },
   });
   return {
@@ -129,6 +136,7 @@ async function make(init: ClusterFunctionInit, clock: Clock): Promise<FunctionNo
     model: functionModel(init),
     plugins: init.plugins.map(({ plugin }) => plugin),
     cell: init.cell,
+    arbiter: init.arbiterOf && { keys: init.arbiterOf, deadMs: init.deadMs },
     maxFrameBytes: MAX_EXCHANGED_FRAME_BYTES,
     host: {
       runtime: init.runtime,

@@ -36,6 +36,11 @@ export interface FunctionNodeConfig {
   readonly plugins: readonly { readonly plugin: Plugin; readonly with?: unknown }[];
   /** Name of the authenticator that signs frames. Default: `classic`. */
   readonly authenticator?: string;
+  /**
+   * Makes the node an arbiter, which only votes, and seals its frames with the sealer `sealed` of its plugins. By node: its public keys. These, `nodes`
+   * and `deadMs` count only until it has heard the cluster. `systole arbiter init` writes such a function.
+   */
+  readonly arbiterOf?: Readonly<Record<string, readonly string[]>>;
   readonly groups?: readonly FunctionGroup[];
   readonly keepaliveMs: number;
   readonly deadMs: number;
@@ -57,7 +62,7 @@ const REQUEST_TIMEOUT_MS = 120_000;
 
 /** Throws `CONFIG_INVALID` for errors that no later check would find. */
 export function functionModel(config: FunctionNodeConfig): ClusterModel {
-  const { groups = [], keepaliveMs, deadMs, quorums, fenceDevices, notifiers, isolation } = config;
+  const { groups = [], keepaliveMs, deadMs, isolation } = config;
   const names = config.nodes.map((name) => name.toLowerCase());
   const self = config.node.toLowerCase();
   demandNodes(config, names, self);
@@ -92,16 +97,22 @@ export function functionModel(config: FunctionNodeConfig): ClusterModel {
     operationTimeoutMs: { ...OPERATION_TIMEOUT_MS, elsewhere: ELSEWHERE_MS, ...config.operationTimeoutMs },
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     plugins: config.plugins.map(({ plugin, with: settings }) => ({ use: plugin.name, with: settings })),
-    providers: {
-      membership: "heartbeat",
-      policy: "haresources",
-      authenticator: config.authenticator ?? "classic",
-      transports: ["http"],
-      ...(quorums !== undefined && { quorums }),
-      ...(fenceDevices !== undefined && { fenceDevices }),
-      ...(notifiers !== undefined && { notifiers }),
-      services: {},
-    },
+    providers: providersOf(config),
+  };
+}
+
+function providersOf(config: FunctionNodeConfig): ClusterModel["providers"] {
+  const { arbiterOf, authenticator = "classic", quorums, fenceDevices, notifiers } = config;
+  return {
+    membership: "heartbeat",
+    ...(arbiterOf === undefined
+      ? { policy: "haresources", authenticator }
+      : { policy: "arbiter", sealer: "sealed" }),
+    transports: ["http"],
+    ...(quorums !== undefined && { quorums }),
+    ...(fenceDevices !== undefined && { fenceDevices }),
+    ...(notifiers !== undefined && { notifiers }),
+    services: {},
   };
 }
 

@@ -5,7 +5,8 @@ import { token, type Token } from "./plugin.js";
 
 /** `init`: not heard since this node started. `up`: the daemon runs. `active`: the node takes part. `ping`: a ping node that answers. */
 export type NodeState = "init" | "up" | "active" | "dead" | "ping";
-export type NodeKind = "normal" | "ping";
+/** `arbiter`: a member that only votes. The engine sets this kind; to a membership it is a normal node. */
+export type NodeKind = "normal" | "ping" | "arbiter";
 export type LinkState = "up" | "dead";
 
 export interface LinkView {
@@ -66,6 +67,8 @@ export interface MembershipInit {
    */
   readonly fits?: (message: Message) => boolean;
   readonly timings: MembershipTimings;
+  /** The most messages that are kept for peers that miss them. Absent: the protocol's own limit. */
+  readonly history?: number;
   /** Added to the number of nodes in the field `ttl`. */
   readonly hopFudge: number;
   /** Greater than at every earlier start of this node. */

@@ -212,6 +212,8 @@ export interface Reconfigured {
   readonly groups: readonly GroupSpec[];
   /** All configured nodes. Absent: unchanged. */
   readonly nodes?: readonly string[];
+  /** The one of `nodes` that only votes. Absent: none of them. */
+  readonly arbiter?: string;
   /** Absent: unchanged. */
   readonly failback?: Failback;
   readonly placement?: PlacementRules;

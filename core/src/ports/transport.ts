@@ -192,6 +192,13 @@ export interface Sealer {
   keys(): KeyReport;
   /** Resolves when the change is completed, begun or refused, with a sentence. Never rejects. */
   change(request: KeyRequest): Promise<{ readonly ok: boolean; readonly reason: string }>;
+  /** Everything that sealing and opening change, as JSON, for a host that keeps nothing in memory. Absent: the sealer cannot run in a function. */
+  snapshot?(): unknown;
+  /**
+   * Goes on from a `snapshot`, or begins anew without one. `keys`: the public keys of each member, as the cluster record has them. Of all that go on
+   * from one snapshot, the host lets out the frames of only one.
+   */
+  resume?(snapshot: unknown, keys: Readonly<Record<string, readonly string[]>>): Promise<void>;
 }
 
 /** The first bytes of sealed frames. No frame of heartbeat begins with them. */

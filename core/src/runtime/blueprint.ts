@@ -17,6 +17,7 @@ import { composeNode } from "./compose-node.js";
 import { watchdogRulesOf } from "./fencing/watchdog-driver.js";
 import { Framing, type Carrier } from "./framing.js";
 import { composeEngine, fenceDevicesOf, groupsOf } from "./node-parts.js";
+import { MAX_FRAME_BYTES } from "../message/index.js";
 import type { ClusterHost } from "./node-services.js";
 import { uuidOfName } from "./saved-state.js";
 
@@ -53,10 +54,11 @@ export async function blueprintOf(model: ClusterModel, plugins: readonly Plugin[
   const { authenticator: signer, transports } = model.providers;
   if (signer === undefined) throw new SystoleError("CONFIG_INVALID", "a blueprint needs an authenticator");
   const { composed } = await composeNode(withoutInputOutput(model), plugins, INERT_HOST);
-  const carriers = transports.map((name) => {
+  const own = transports.map((name) => {
     const { medium, supports } = composed.get(Transport, name);
     return { medium, supports };
   });
+  const carriers = withArbiter(own, model);
   const authenticator = composed.get(Authenticator, signer);
   const framing = (): Framing =>
     new Framing({
@@ -77,6 +79,14 @@ export async function blueprintOf(model: ClusterModel, plugins: readonly Plugin[
     });
   const watchdog = watchdogRulesOf(model, fenceDevicesOf(model, composed));
   return { carriers, groups: groupsOf(model, composed), watchdog, engine, framing };
+}
+
+/** Each node has a link to the arbiter, which has no other medium. */
+function withArbiter(carriers: readonly Carrier[], { self, arbiter }: ClusterModel): readonly Carrier[] {
+  if (arbiter === undefined) return carriers;
+  const [medium, supports] = [arbiter.link.transport, { maxFrameBytes: MAX_FRAME_BYTES }];
+  if (arbiter.name === self) return [{ medium, supports }];
+  return [...carriers, { medium, supports: { ...supports, peer: arbiter.name } }];
 }
 
 function withoutInputOutput(model: ClusterModel): ClusterModel {

@@ -74,6 +74,23 @@ export function mayRun({ placement }: ClusterModel, group: string, node: string)
   return placement?.groups.find(({ name }) => name === group)?.never?.includes(node) !== true;
 }
 
+/** A member that only votes. It runs in a function, which each node calls. */
+export interface ArbiterModel {
+  readonly name: string;
+  /** Its public key, as the cluster record has it. */
+  readonly publicKey: string;
+  /** A plugin that is among the model's, with the configuration for the link, and the name of the transport that it provides. */
+  readonly link: { readonly use: PluginUse; readonly transport: string };
+}
+
+/** The nodes, and then the arbiter. */
+export function namesOfMembers({
+  nodes,
+  arbiter,
+}: Pick<ClusterModel, "nodes" | "arbiter">): readonly string[] {
+  return arbiter === undefined ? nodes : [...nodes, arbiter.name];
+}
+
 export interface ClusterModel {
   /** Name of the cluster, for people. Absent: it has none. */
   readonly cluster?: string;
@@ -81,6 +98,8 @@ export interface ClusterModel {
   readonly self: string;
   /** All normal nodes in the order of the configuration. */
   readonly nodes: readonly string[];
+  /** It is not among `nodes`. Only with the policy `placement`. */
+  readonly arbiter?: ArbiterModel;
   /** By node: its address in each network of the nodes. Absent: the configuration has none. */
   readonly nodeAddresses?: Readonly<Record<string, readonly string[]>>;
   readonly pingNodes: readonly { readonly name: string; readonly group: boolean }[];

@@ -155,7 +155,7 @@ class RunningCluster implements Cluster {
     );
     this.sealer = sealerOf(model, composed);
     this.media = this.composeMedia();
-    this.transports = new RunningTransports({ model, plugins, host, composed, media: this.media });
+    this.transports = new RunningTransports({ model, plugins, host, composed, services, media: this.media });
     this.driver = this.composeDriver();
     services.access.open(this.engine, this.driver, this);
     this.access = services.access;
@@ -164,6 +164,7 @@ class RunningCluster implements Cluster {
 
   async start(signal: AbortSignal): Promise<void> {
     await this.composed.start(signal);
+    await this.transports.reach(this.model, this.plugins);
     this.notifications.open(this.notifiers);
     this.driver.start();
     this.watchdog?.start();
@@ -241,6 +242,7 @@ class RunningCluster implements Cluster {
     this.driver.input(await this.configuration.change(model, plugins, agreed));
     this.obstacles.follow(resourcesOf(model, this.agents));
     for (const edit of edits) await this.driver.editNodes(edit);
+    await this.transports.reach(model, plugins);
   }
 
   async renewAuthenticator(use: PluginUse): Promise<void> {

@@ -1,5 +1,6 @@
 // Creates the parts of a node from its model: the composition of its plugins, its store, network, media and resources, and its engine.
 import {
+  arbiterPolicy,
   createEngine,
   type Engine,
   haresourcesPolicy,
@@ -33,7 +34,7 @@ import {
   writtenName,
 } from "../ports/index.js";
 import type { OperationsInit } from "./agent-operations.js";
-import type { ClusterModel } from "./cluster-model.js";
+import { type ClusterModel, namesOfMembers } from "./cluster-model.js";
 import type { ComposedPlugins } from "./compose-plugins.js";
 import {
   type Composition,
@@ -271,6 +272,8 @@ interface EngineParts {
   readonly seedBytes: Uint8Array;
   /** They name the voters. Absent: there are none. */
   readonly quorums?: readonly NamedQuorum[];
+  /** As in `MembershipInit`. */
+  readonly history?: number;
   /** As in `PolicyInit`. */
   readonly confirmsSaves?: boolean;
 }
@@ -280,7 +283,8 @@ export const SEED_BYTES = 40;
 /** Creates the engine with the configured membership and policy. */
 export function composeEngine(parts: EngineParts): Engine {
   const { model, composed, identity, restored, predecessor, fits, seedBytes } = parts;
-  const { self, nodes, failback, ipfail, timings, providers, isolation } = model;
+  const { self, failback, ipfail, timings, providers, isolation } = model;
+  const nodes = namesOfMembers(model);
   const membership = composed.get(Membership, providers.membership).create({
     self,
     nodes,
@@ -289,6 +293,7 @@ export function composeEngine(parts: EngineParts): Engine {
     fits: (message) => fits(message, engine.sendsWhole()),
     timings,
     ...(parts.awaitsPeers === true && { awaitsPeers: true }),
+    ...(parts.history !== undefined && { history: parts.history }),
     hopFudge: model.hopFudge,
     generation: identity.generation,
     uuid: identity.uuid,
@@ -299,7 +304,7 @@ export function composeEngine(parts: EngineParts): Engine {
     ...(predecessor !== undefined && { continues: predecessor.membership }),
   });
   const watchdog = watchdogRulesOf(model, fenceDevicesOf(model, composed));
-  const policy = composed.get(ResourcePolicy, providers.policy).create({
+  const policy = policyOf(parts).create({
     self,
     nodes,
     groups: groupsOf(model, composed),
@@ -318,9 +323,16 @@ export function composeEngine(parts: EngineParts): Engine {
     ...recordInit(parts),
     ...(predecessor !== undefined && { continues: predecessor.policy }),
   });
-  const formerStatusAtMs = predecessor?.statusAtMs;
-  const engine: Engine = createEngine({ self, membership, policy, timings, formerStatusAtMs });
+  const [arbiter, formerStatusAtMs] = [model.arbiter?.name, predecessor?.statusAtMs];
+  const engine: Engine = createEngine({ self, membership, policy, timings, arbiter, formerStatusAtMs });
   return engine;
+}
+
+/** An arbiter has a policy of its own, which no plugin provides. */
+function policyOf({ model, composed }: EngineParts): ResourcePolicy {
+  return model.arbiter?.name === model.self
+    ? arbiterPolicy
+    : composed.get(ResourcePolicy, model.providers.policy);
 }
 
 function recordInit({

@@ -15,7 +15,7 @@ import {
 } from "../ports/index.js";
 import type { Target } from "./agent-operations.js";
 import { inspectComposition } from "./check-plugins.js";
-import type { ClusterModel, PluginUse } from "./cluster-model.js";
+import { type ClusterModel, namesOfMembers, type PluginUse } from "./cluster-model.js";
 import { composePlugins, pluginsBehind } from "./compose-node.js";
 import type { ComposedPlugins } from "./compose-plugins.js";
 import { throwProblems } from "./composition.js";
@@ -41,7 +41,7 @@ export class RunningConfiguration {
 
   /** The changes of the list of nodes that result from `next`. */
   nodeEdits(next: ClusterModel): readonly NodeRequest[] {
-    const [before, after] = [this.model.nodes, next.nodes];
+    const [before, after] = [namesOfMembers(this.model), namesOfMembers(next)];
     const added = after.filter((name) => !before.includes(name));
     const deleted = before.filter((name) => !after.includes(name));
     const edits = [
@@ -89,14 +89,15 @@ export class RunningConfiguration {
     const reloads = await this.resources.reloadable(targets);
     const former = this.resources.replace(targets, model, reloads);
     this.model = model;
-    const { nodes, failback, placement } = model;
+    const { arbiter, failback, placement } = model;
     const groups = groupsOf(model, this.agents);
     return {
       kind: "reconfigured",
       groups,
       former,
       ...(reloads.length > 0 && { reloads }),
-      nodes,
+      nodes: namesOfMembers(model),
+      ...(arbiter !== undefined && { arbiter: arbiter.name }),
       failback,
       ...(placement !== undefined && { placement }),
       ...(agreed !== undefined && { agreed }),
@@ -239,6 +240,7 @@ export type Obstacle =
 const CHANGEABLE: ReadonlySet<string> = new Set([
   "cluster",
   "nodes",
+  "arbiter",
   "nodeAddresses",
   "failback",
   "groups",

@@ -115,6 +115,11 @@ export function noticeBytes(keys: number): number {
   return 2 + keys * KEY_BYTES;
 }
 
+/** By how many bytes a frame for all peers is longer than its message. */
+export function overheadOf({ peers, own }: KeyRing): number {
+  return HEAD_BYTES + 1 + Math.max(1, peers.length) * SLOT_BYTES + noticeBytes(own.length) + TAG_BYTES;
+}
+
 export function writeNotice({ mode, wantsAnswer, revokes, keys }: Notice): Uint8Array {
   const first = MODES.indexOf(mode) | (wantsAnswer ? WANTS_ANSWER : 0) | (revokes === true ? REVOKES : 0);
   return Buffer.concat([Uint8Array.of(first, keys.length), ...keys]);
@@ -158,7 +163,7 @@ export class FrameCipher {
   readonly #heard = new Map<string, { readonly epoch: string; readonly key: Uint8Array }>();
 
   constructor(
-    private readonly ring: KeyRing,
+    private readonly ring: Pick<KeyRing, "agreed">,
     private readonly epoch: Uint8Array,
   ) {}
 
@@ -223,7 +228,8 @@ function encrypt(
 ): Uint8Array {
   const cipher = createCipheriv(CIPHER, key, nonce, OPTIONS);
   cipher.setAAD(Buffer.concat(covered));
-  const parts = text.map((bytes) => cipher.update(bytes));
+  // workerd takes an empty part for the end of the text.
+  const parts = text.filter(({ length }) => length > 0).map((bytes) => cipher.update(bytes));
   return Buffer.concat([...parts, cipher.final(), cipher.getAuthTag()]);
 }
 

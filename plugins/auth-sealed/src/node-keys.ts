@@ -16,8 +16,17 @@ export const EPOCH_BYTES = 16;
 
 const PURPOSE = "systole sealed frame 1";
 
-/** Used to check whether a public key is usable. */
-const anyPrivateKey = generateKeyPairSync("x25519").privateKey;
+/** Used to check whether a public key is usable. Made at its first use, because Workers offer no randomness while a module loads. */
+let anyPrivateKey: KeyObject | undefined;
+
+function refuseWeak(publicKey: KeyObject): void {
+  anyPrivateKey ??= generateKeyPairSync("x25519").privateKey;
+  try {
+    diffieHellman({ privateKey: anyPrivateKey, publicKey });
+  } catch (cause) {
+    throw new TypeError("this key is weak: it gives the same secret with every other key", { cause });
+  }
+}
 
 /** The public half of a node's key. */
 export class PublicKey {
@@ -26,16 +35,18 @@ export class PublicKey {
   readonly idBytes: Uint8Array;
   readonly #key: KeyObject;
 
-  /** Throws a TypeError if the bytes are not a public key, or are a weak one that gives the same shared secret with every key. */
-  constructor(readonly bytes: Uint8Array) {
+  /**
+   * Throws a TypeError if the bytes are not a public key, or are a weak one that gives the same shared secret with every key. `mayBeWeak`: false spares that
+   * check, for which Workers lack `diffieHellman`.
+   */
+  constructor(
+    readonly bytes: Uint8Array,
+    mayBeWeak = true,
+  ) {
     if (bytes.length !== KEY_BYTES) throw new TypeError(`a key has ${KEY_BYTES} bytes`);
     const x = Buffer.from(bytes).toString("base64url");
     this.#key = createPublicKey({ key: { kty: "OKP", crv: "X25519", x }, format: "jwk" });
-    try {
-      diffieHellman({ privateKey: anyPrivateKey, publicKey: this.#key });
-    } catch (cause) {
-      throw new TypeError("this key is weak: it gives the same secret with every other key", { cause });
-    }
+    if (mayBeWeak) refuseWeak(this.#key);
     this.idBytes = createHash("sha256").update(bytes).digest().subarray(0, KEY_ID_BYTES);
     this.id = Buffer.from(this.idBytes).toString("hex");
   }
@@ -57,7 +68,7 @@ export class SecretKey {
     this.#secret = Uint8Array.from(secret);
     this.#key = createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, secret]), format: "der", type: "pkcs8" });
     const { x = "" } = createPublicKey(this.#key).export({ format: "jwk" });
-    this.public = new PublicKey(Buffer.from(x, "base64url"));
+    this.public = new PublicKey(Buffer.from(x, "base64url"), false);
   }
 
   static generate(): SecretKey {
@@ -73,6 +84,16 @@ export class SecretKey {
   /** The shared secret of two keys, which only their two owners can compute. Throws if the public key is unusable. */
   agree(peer: PublicKey): Uint8Array {
     return diffieHellman({ privateKey: this.#key, publicKey: peer.key });
+  }
+
+  /** The same by WebCrypto, which Workers have. Rejects if the public key is weak. */
+  async agreeAsync(peer: PublicKey): Promise<Uint8Array> {
+    const { subtle } = crypto;
+    const own = await subtle.importKey("pkcs8", Buffer.concat([PKCS8_HEAD, this.#secret]), "X25519", false, [
+      "deriveBits",
+    ]);
+    const other = await subtle.importKey("raw", Buffer.from(peer.bytes), "X25519", false, []);
+    return new Uint8Array(await subtle.deriveBits({ name: "X25519", public: other }, own, 8 * KEY_BYTES));
   }
 }
 

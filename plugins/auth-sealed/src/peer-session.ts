@@ -40,6 +40,25 @@ interface Candidate extends Start {
   readonly held: OpenedMessage[];
 }
 
+/** A session as JSON, with bytes in base64. */
+export interface SavedSession {
+  readonly challenge: string;
+  readonly echo: string;
+  readonly alive: SavedStart | undefined;
+  readonly candidates: readonly SavedStart[];
+}
+
+interface SavedStart {
+  readonly epoch: string;
+  readonly window: SavedWindow;
+  readonly held: readonly (Omit<OpenedMessage, "bytes"> & { readonly bytes: string })[];
+}
+
+type SavedWindow = readonly [floor: number, highest: number, ...seen: number[]];
+
+const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
+const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "base64"));
+
 /**
  * Decides which run of a peer is alive, without a clock and without stored data. A run is accepted once it repeats a random challenge that this node
  * created after all earlier runs of the peer had ended.
@@ -51,6 +70,32 @@ export class PeerSession {
   echo: Uint8Array = new Uint8Array(CHALLENGE_BYTES);
   #alive: Start | undefined;
   #candidates: Candidate[] = [];
+
+  static restored({ challenge, echo, alive, candidates }: SavedSession): PeerSession {
+    const startOf = ({ epoch, window, held }: SavedStart): Candidate => ({
+      epoch: bytesOf(epoch),
+      window: ReplayWindow.restored(window),
+      held: held.map((message) => ({ ...message, bytes: bytesOf(message.bytes) })),
+    });
+    const session = new PeerSession();
+    [session.challenge, session.echo] = [bytesOf(challenge), bytesOf(echo)];
+    [session.#alive, session.#candidates] = [alive && startOf(alive), candidates.map(startOf)];
+    return session;
+  }
+
+  saved(): SavedSession {
+    const savedOf = ({ epoch, window, held = [] }: Start & Partial<Candidate>): SavedStart => ({
+      epoch: textOf(epoch),
+      window: window.saved(),
+      held: held.map((message) => ({ ...message, bytes: textOf(message.bytes) })),
+    });
+    return {
+      challenge: textOf(this.challenge),
+      echo: textOf(this.echo),
+      alive: this.#alive && savedOf(this.#alive),
+      candidates: this.#candidates.map(savedOf),
+    };
+  }
 
   /** Whether a frame with this counter was already opened. Checked first, to avoid decrypting a frame twice. */
   isKnown(epoch: Uint8Array, counter: number): boolean {
@@ -141,6 +186,17 @@ export class ReplayWindow {
   readonly #seen = new Uint32Array(WORDS);
   #floor = 0;
   #highest = 0;
+
+  static restored([floor, highest, ...seen]: SavedWindow): ReplayWindow {
+    const window = new ReplayWindow();
+    [window.#floor, window.#highest] = [floor, highest];
+    window.#seen.set(seen);
+    return window;
+  }
+
+  saved(): SavedWindow {
+    return [this.#floor, this.#highest, ...this.#seen];
+  }
 
   get highest(): number {
     return this.#highest;

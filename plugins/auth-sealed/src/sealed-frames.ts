@@ -20,13 +20,10 @@ import {
   CHALLENGE_BYTES,
   FrameCipher,
   type FrameParts,
-  HEAD_BYTES,
   type Notice,
-  noticeBytes,
+  overheadOf,
   readFrame,
   readNotice,
-  SLOT_BYTES,
-  TAG_BYTES,
   writeNotice,
 } from "./frame-cipher.js";
 import { KeyDirectory } from "./key-directory.js";
@@ -105,8 +102,7 @@ export class SealedFrames implements Sealer, Startable {
   }
 
   get overheadBytes(): number {
-    const receivers = Math.max(1, this.#ring.peers.length);
-    return HEAD_BYTES + 1 + receivers * SLOT_BYTES + noticeBytes(this.#ring.own.length) + TAG_BYTES;
+    return overheadOf(this.#ring);
   }
 
   attach(outlet: SealerOutlet): void {

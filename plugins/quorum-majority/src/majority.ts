@@ -76,7 +76,7 @@ export class ByNumberOfNodes implements Quorum {
   }
 
   async check(signal: AbortSignal): Promise<string | undefined> {
-    return this.#quorumOf(this.cluster.view().nodes.filter(({ kind }) => kind === "normal")).check?.(signal);
+    return this.#quorumOf(this.cluster.view().nodes.filter(({ kind }) => kind !== "ping")).check?.(signal);
   }
 
   #quorumOf(nodes: readonly unknown[]): Quorum {

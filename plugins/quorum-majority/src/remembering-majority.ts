@@ -191,7 +191,7 @@ export class RememberingMajority implements Quorum, Startable {
     const { node, nodes } = this.#init.cluster.view();
     const { votes } = attempt.electorate;
     if (!lastManStanding || !votes.has(node)) return false;
-    const ours = this.#votesOf(nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name));
+    const ours = this.#votesOf(nodes.filter(({ kind }) => kind !== "ping").map(({ name }) => name));
     const differing = [...votes].filter(([name, weight]) => ours.get(name) !== weight).map(([name]) => name);
     if (differing.length === 0) return this.#ballotStore.accept(attempt, believedForMs);
     this.#init.log.warn("quorum.other-weights", { nodes: differing });
@@ -254,7 +254,7 @@ export class RememberingMajority implements Quorum, Startable {
   async #checkPresence(): Promise<void> {
     const { cluster, config } = this.#init;
     const { node, nodes } = cluster.view();
-    const normal = nodes.filter(({ kind }) => kind === "normal");
+    const normal = nodes.filter(({ kind }) => kind !== "ping");
     const names = normal.map(({ name }) => name);
     const { settled, open } = this.#ballotStore.ballot;
     const isCurrent =

@@ -23,6 +23,8 @@ const Link = v.pipe(
       v.url("must be a URL"),
       v.regex(/^https?:\/\//, "must begin with https:// or http://"),
     ),
+    /** The name of the node in the function. Messages for other nodes are then not sent there. */
+    node: v.optional(name),
     /** The name under which the function has the key. */
     cluster: v.pipe(v.string(), v.nonEmpty("must be a name"), v.maxLength(255)),
     /** The secret shared with the function, at least 32 characters. Generate it with `openssl rand -hex 32`. */
@@ -31,6 +33,8 @@ const Link = v.pipe(
     ca: v.optional(v.pipe(v.string(), v.startsWith("/", "must be an absolute path"))),
     /** Least time between two calls, in ms. Frames wait for the next call. Keep it below `keepalive`, so that no status message is late. */
     everyMs: v.optional(milliseconds(0, 60_000), 500),
+    /** The same while an earlier call has no answer yet, in ms. Simultaneous calls to Lambda compete for its state. Default: `everyMs`. */
+    overlapMs: v.optional(milliseconds(0, 60_000)),
     /** Time limit for one call, in ms. */
     timeoutMs: v.optional(milliseconds(1, 120_000), 5000),
   }),

@@ -46,7 +46,7 @@ interface Life {
 
 export class HttpTransport implements Transport {
   readonly medium: string;
-  readonly supports = { maxFrameBytes: MAX_EXCHANGED_FRAME_BYTES, exclusive: true };
+  readonly supports: Transport["supports"];
   readonly #init: HttpTransportInit;
   readonly #fetch: Fetch;
   #receiver: FrameReceiver | undefined;
@@ -64,6 +64,8 @@ export class HttpTransport implements Transport {
 
   constructor(init: HttpTransportInit) {
     this.medium = init.medium;
+    const peer = init.link.node?.toLowerCase();
+    this.supports = { maxFrameBytes: MAX_EXCHANGED_FRAME_BYTES, exclusive: true, ...(peer && { peer }) };
     this.#init = init;
     this.#fetch = fetchTrusting(init.link.ca);
   }
@@ -117,7 +119,8 @@ export class HttpTransport implements Transport {
   #callSoon(): void {
     if (this.#cancelCall !== undefined || this.#calls.size >= HTTP_LIMITS.calls) return;
     const { clock, link } = this.#init;
-    const atMs = Math.max(clock.nowMs() + HTTP_LIMITS.gatherMs, this.#lastCallMs + link.everyMs);
+    const pauseMs = Math.max(link.everyMs, this.#calls.size > 0 ? (link.overlapMs ?? 0) : 0);
+    const atMs = Math.max(clock.nowMs() + HTTP_LIMITS.gatherMs, this.#lastCallMs + pauseMs);
     this.#cancelCall = clock.wakeAt(atMs, () => {
       this.#cancelCall = undefined;
       if (this.#running !== undefined) this.#startCall(this.#running);
@@ -129,7 +132,11 @@ export class HttpTransport implements Transport {
     const frames = this.#waiting.splice(0, fitting(this.#waiting.map(({ frame }) => frame)).length);
     const call: Promise<void> = this.#call(life, frames).finally(() => {
       this.#calls.delete(call);
-      if (this.#running === life && this.#waiting.length > 0) this.#callSoon();
+      if (this.#running !== life || this.#waiting.length === 0) return;
+      // The next call may be due earlier now.
+      this.#cancelCall?.();
+      this.#cancelCall = undefined;
+      this.#callSoon();
     });
     this.#calls.add(call);
   }

@@ -284,12 +284,10 @@ function failuresIn(cluster: SimulatedCluster, claimed: readonly ClaimedGroup[])
 
 /** Compares the owners that each node reports with each other, and with the nodes on which the groups run. */
 function disagreements(cluster: SimulatedCluster, claimed: readonly ClaimedGroup[]): readonly string[] {
-  const owners = cluster.names.map((name) =>
-    cluster
-      .view(name)
-      .groups.map(({ key, owner }) => `${key} on ${owner ?? NO_NODE}`)
-      .join(", "),
-  );
+  const owners = cluster.names
+    .map((name) => cluster.view(name))
+    .filter(({ nodes: [own] }) => own?.kind !== "arbiter")
+    .map(({ groups }) => groups.map(({ key, owner }) => `${key} on ${owner ?? NO_NODE}`).join(", "));
   const [first, ...others] = owners;
   if (others.some((owner) => owner !== first))
     return [`the nodes disagree about the owners: ${owners.join(" / ")}`];

@@ -121,7 +121,9 @@ export class Outages implements Observer {
 
   /** Whether a node could serve: its daemon runs at normal speed, and none of its agents fails. */
   private isWell({ name, alive, frozen, isSlow }: SimNode): boolean {
-    const { failures } = this.cluster;
+    const { failures, plan } = this.cluster;
+    // An arbiter is not in the rules.
+    if (plan.placement?.nodes.some((node) => node.name === name) === false) return false;
     return alive && !frozen && !isSlow && ![...failures.keys()].some((key) => key.startsWith(`${name} `));
   }
 }

@@ -17,6 +17,8 @@ export interface LambdaInit {
   readonly environment?: Readonly<Record<string, string>>;
   /** Number of environments at a time; further invocations wait. Default 1. */
   readonly atOnce?: number;
+  /** A call that finds every environment busy fails, as on Lambda. Default: it waits. */
+  readonly throttles?: boolean;
   /** The process of a longer invocation is killed. Default 10 s. */
   readonly timeoutMs?: number;
 }
@@ -107,6 +109,7 @@ class Environments {
         free.taken = true;
         return free;
       }
+      if (this.init.throttles === true) throw new Error("Rate Exceeded");
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     }
   }

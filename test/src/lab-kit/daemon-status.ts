@@ -49,6 +49,7 @@ export interface StatusDocument {
   readonly schemaVersion: number;
   readonly node: string;
   readonly stable: boolean;
+  readonly agreement?: { readonly voters: readonly string[] };
   readonly why: string;
   readonly nodes: readonly {
     readonly name: string;

@@ -57,6 +57,7 @@ export interface SimOptions {
   readonly voting?: VotingRule;
   /** Placement rules; absent: groups have home nodes. */
   readonly placement?: PlacementRules;
+  readonly arbiter?: string;
   /** Nodes have an address guard with this delay. */
   readonly guardAfterMs?: number;
   readonly seed?: number;

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import authClassic from "@systole/auth-classic";
 import { createCluster, OPERATION_TIMEOUT_MS, type ClusterModel } from "@systole/core";
 import { clusterFunction, MemoryCell } from "@systole/core/lambda";
-import { Transport, type Plugin } from "@systole/core/ports";
+import { Mutex, Transport, type Plugin } from "@systole/core/ports";
 import { definePlugin } from "@systole/sdk";
 import { MemoryHub, MemoryStore, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { HttpTransport } from "@systole/transport-http/transport";
@@ -92,9 +92,11 @@ it("calls and writes are as frequent as docs/function-node.md says", async () =>
       cancel = clock.wakeAt(clock.nowMs() + delayMs, () => void whole(cloud.alarm()));
     },
   });
+  // Calls that arrive at the same moment would share a write, and on this clock the machines fall into step.
+  const inTurn = new Mutex();
   vi.stubGlobal("fetch", (url: string, init: RequestInit) => {
     counted.calls += 1;
-    return whole(cloud.fetch(new Request(url, init)));
+    return whole(inTurn.run(() => cloud.fetch(new Request(url, init))));
   });
   const pass = async (forMs: number): Promise<void> => {
     const untilMs = clock.nowMs() + forMs;

@@ -48,8 +48,8 @@ export class BlindFences {
 
   /** Called in each step. `missing`: the peers that are silent, or will be dead soon; they see this node so too, and may fence it the next moment. */
   watch(nodes: readonly NodeView[], missing: readonly string[], nowMs: number): void {
-    for (const { name, heardAtMs } of nodes) {
-      if (heardAtMs === undefined) continue;
+    for (const { name, kind, heardAtMs } of nodes) {
+      if (heardAtMs === undefined || kind === "arbiter") continue;
       this.heard.add(name);
       this.suspected.delete(name);
       if (!missing.includes(name)) this.dangerUntilMs.delete(name);

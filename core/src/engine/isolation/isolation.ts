@@ -366,7 +366,7 @@ function observe(
   for (const node of nodes) {
     const { name, kind, state, reason, heardAtMs = 0 } = node;
     // This node has not heard the peer since it started, and has not given it up yet. Until then it starts nothing.
-    if (node === nodes[0] || (kind === "normal" && state === "init")) continue;
+    if (node === nodes[0] || (kind !== "ping" && state === "init")) continue;
     if (heardAtMs + askAfterMs > nowMs) changesAtMs = Math.min(changesAtMs, heardAtMs + askAfterMs);
     const isProven = kind === "ping" && heardAtMs >= lastPeerAtMs + patience.provenAfterMs;
     const silentAtMs = heardAtMs + (isProven ? patience.provenSilentAfterMs : patience.silentAfterMs);

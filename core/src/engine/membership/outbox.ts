@@ -49,7 +49,7 @@ export class Outbox {
       if (sequenced) this.sequence -= 1;
       return this.event("message.too-large", { type, to, advice: "send less at once" });
     }
-    if (sequenced) this.history.add(this.sequence, complete, now.nowMs);
+    if (sequenced) this.history.add(this.sequence, complete, now.nowMs, this.init.history);
     // Numbered messages are sent to all nodes, because each of them checks for gaps in the numbers.
     this.emit({ kind: "message.send", message: complete, ...(to !== undefined && !sequenced && { to }) });
   }
@@ -139,9 +139,9 @@ type Recall =
 export class History {
   private readonly sent: Sent[] = [];
 
-  add(sequence: number, message: Message, nowMs: number): void {
+  add(sequence: number, message: Message, nowMs: number, most: number = LIMITS.history): void {
     this.sent.push({ sequence, message, sentAtMs: nowMs - LIMITS.retransmitPauseMs });
-    if (this.sent.length > LIMITS.history) this.sent.shift();
+    if (this.sent.length > most) this.sent.shift();
   }
 
   /** Returns a message to be sent again, and records that it was. */

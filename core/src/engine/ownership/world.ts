@@ -12,6 +12,8 @@ import { GroupClaim } from "./group-claim.js";
 export interface Peer {
   readonly name: string;
   readonly state: NodeView["state"];
+  /** It only votes. */
+  readonly isArbiter?: boolean;
   /** It left the cluster and said goodbye. */
   readonly stopped?: boolean;
   /** Its last report. Undefined until it was heard since it last started. */
@@ -106,7 +108,7 @@ export function peerOf(world: World, name: string): Peer | undefined {
 
 /** The peer is active and can take groups. */
 export function isReady(peer: Peer): boolean {
-  return peer.state === "active" && peer.report?.ready === true && !isAlone(peer);
+  return peer.state === "active" && peer.report?.ready === true && !isAlone(peer) && peer.isArbiter !== true;
 }
 
 /** The peer has checked whether the group runs there since it started, so it knows whether it can run the group. */
@@ -142,7 +144,7 @@ export function deadAmong(nodes: readonly NodeView[]): readonly string[] {
 /** Nodes that are dead, and those that this node has not heard since it started. */
 export function unheardAmong(nodes: readonly NodeView[]): readonly string[] {
   return nodes
-    .filter(({ kind, state }) => kind === "normal" && (state === "dead" || state === "init"))
+    .filter(({ kind, state }) => kind !== "ping" && (state === "dead" || state === "init"))
     .map(({ name }) => name);
 }
 
@@ -260,6 +262,7 @@ export class PeerReports {
       return {
         name,
         state,
+        ...(node.kind === "arbiter" && { isArbiter: true }),
         stopped: hasLeft(node),
         report: this.last.get(name),
         ...(aloneSinceMs !== undefined && { aloneSinceMs }),

@@ -352,7 +352,7 @@ function reachedAmong(peers: World["peers"]): readonly string[] {
   return peers.filter(isReached).map(({ name }) => name);
 }
 
-/** The first node of each site, then the second of each, and so on, so that no site has most of the voters. */
+/** The first node of each site, then the second of each, and so on, so that no site has most of the voters. An arbiter comes last. */
 function acrossSites(nodes: readonly string[], rules: PlacementRules): readonly string[] {
   const places = new Map(
     rules.nodes.map(({ name, site }, index) => [
@@ -360,7 +360,8 @@ function acrossSites(nodes: readonly string[], rules: PlacementRules): readonly 
       rules.nodes.slice(0, index).filter((one) => one.site === site).length,
     ]),
   );
-  return nodes.toSorted((one, other) => (places.get(one) ?? 0) - (places.get(other) ?? 0));
+  const placeOf = (name: string): number => places.get(name) ?? nodes.length;
+  return nodes.toSorted((one, other) => placeOf(one) - placeOf(other));
 }
 
 /** Default rules when none are configured: each group prefers its home node. */

@@ -89,7 +89,9 @@ export class Calls {
 
   /** The nodes that can answer a call, this one included. */
   callees({ peers }: World): readonly string[] {
-    const able = peers.filter((peer) => isReached(peer) && this.heard.has(peer.name));
+    const able = peers.filter(
+      (peer) => isReached(peer) && peer.isArbiter !== true && this.heard.has(peer.name),
+    );
     return [this.self, ...able.map(({ name }) => name)];
   }
 

@@ -28,6 +28,9 @@ import { judgeChange, recordedBy } from "../settings/operator-settings.js";
 import { ScoredDirector } from "./scored-director.js";
 import { withoutNeedlessObstacles, withUnfitCopies } from "./spare-views.js";
 
+/** The field of status messages. */
+export const PLACEMENT_FIELD = "systole-placement";
+
 export class ScoredStrategy extends PlacementStrategy {
   readonly speaksR1 = false;
   readonly director: ScoredDirector;
@@ -38,7 +41,7 @@ export class ScoredStrategy extends PlacementStrategy {
   private copies: readonly GroupSpec[] = [];
 
   constructor(init: PolicyInit, emit: (output: PolicyOutput) => void) {
-    super({ ...init, emit, names: { field: "systole-placement", saved: "record" } });
+    super({ ...init, emit, names: { field: PLACEMENT_FIELD, saved: "record" } });
     const { self } = init;
     const attribute = (name: string): string | undefined =>
       this.cooperation.attributes.of(self)[name] ?? attributesForever(self, this.rules, this.record())[name];

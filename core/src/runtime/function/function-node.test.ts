@@ -1,7 +1,14 @@
 // A node in a function loads its state, steps the engine, saves the state, and then carries out the effects. Tests that order, and hosts that end in
 // between, wrong clocks, and foreign states.
 import { beforeEach, describe, expect, it } from "vitest";
-import { ResourceAgent, SEALED_MAGIC, type Clock, type Logger, type Plugin } from "../../ports/index.js";
+import {
+  ResourceAgent,
+  SEALED_MAGIC,
+  Sealer,
+  type Clock,
+  type Logger,
+  type Plugin,
+} from "../../ports/index.js";
 import { functionModel, type FunctionNodeConfig } from "../../host/function-model.js";
 import { InstanceStore, noPrograms } from "../../host/cluster-function.js";
 import { createFunctionNode, type FunctionNode } from "./function-node.js";
@@ -105,7 +112,7 @@ const CONFIG: FunctionNodeConfig = {
 function instance(config: FunctionNodeConfig = CONFIG, own: StateCell = cell): Promise<FunctionNode> {
   return createFunctionNode({
     model: functionModel(config),
-    plugins: [plugin],
+    plugins: config.plugins.map((one) => one.plugin),
     cell: own,
     maxFrameBytes: 32_768,
     host: {
@@ -256,4 +263,40 @@ it("a node that cannot open the frames of its caller takes nothing until the cal
   expect(node.view()?.groups[0]?.why).toContain("alpha sends frames that this node cannot open (sealed)");
   await live(node, DEAD_MS);
   expect(trace).toContain("start");
+});
+
+it("lets out no frame that the slower of two instances has sealed before it lost the race", async () => {
+  /** A frame is the counter with which it was sealed. Each frame that arrives is answered. */
+  const create = (): Sealer => {
+    let [counter, send] = [0, (_frame: Uint8Array): void => undefined];
+    const seal = (): Uint8Array => Uint8Array.of((counter += 1));
+    const sealer: Partial<Sealer> = {
+      mode: "enforce",
+      overheadBytes: 0,
+      attach: (outlet) => (send = (frame) => outlet.send(frame)),
+      seal,
+      open: () => (send(seal()), { ok: true, messages: [] }),
+      snapshot: () => counter,
+      resume: async (saved) => void (counter = Number(saved ?? 0)),
+    };
+    return sealer as Sealer;
+  };
+  const sealing: Plugin = {
+    ...plugin,
+    register: (host) => host.provide(Sealer, "sealed", { inject: [], create }),
+  };
+  const config = { ...CONFIG, groups: [], plugins: [{ plugin: sealing }], arbiterOf: { alpha: [] } };
+  const [slow, fast] = [await instance(config), await instance(config)];
+  const frames = [Uint8Array.from(SEALED_MAGIC)];
+  cell.beforeSave = async () => void (await fast.receive(frames, "alpha"));
+  const counters = (await slow.receive(frames, "alpha")).frames.map(({ bytes }) => bytes[0]);
+  expect(trace).toContain("lost the race");
+  expect(counters.length).toBeGreaterThan(1);
+  expect(counters).toEqual(counters.map((_, index) => index + 1));
+});
+
+it("answers calls that have waited for the same turn with one save", async () => {
+  const node = await instance({ ...CONFIG, nodes: ["alpha", "solo"], groups: [] });
+  await Promise.all(Array.from({ length: 10 }, () => node.receive([], "alpha")));
+  expect(cell.saves).toBe(1);
 });

@@ -1,14 +1,24 @@
 // A node that runs in a function. Its state is stored in a cell, and in memory only during a call. Each call loads the state, steps the engine, saves
 // the state, and only then carries out the effects. If another instance has saved first, the call starts again with that state.
 import { PlainTable } from "../../di/container.js";
-import { type ClusterView, type EngineInput } from "../../engine/index.js";
-import { SystoleError, Transport, type FrameReceiver, type Plugin, Mutex } from "../../ports/index.js";
+import { arbiterPolicy, type ClusterView, type EngineInput } from "../../engine/index.js";
+import {
+  type EngineEvent,
+  SystoleError,
+  Transport,
+  type FrameReceiver,
+  type Plugin,
+  Mutex,
+  ResourcePolicy,
+  type Sealer,
+} from "../../ports/index.js";
 import type { ClusterModel } from "../cluster-model.js";
 import { composeInto, type ComposedPlugins } from "../compose-plugins.js";
 import { hostService } from "../composition.js";
 import type { Media } from "../media.js";
-import { composeEngine, quorumsOf, SEED_BYTES, compositionOf, mediaOf } from "../node-parts.js";
+import { composeEngine, quorumsOf, SEED_BYTES, compositionOf, mediaOf, sealerOf } from "../node-parts.js";
 import { servicesOf, type ClusterHost } from "../node-services.js";
+import { type Learned, modelWith } from "./function-arbiter.js";
 import { FunctionEffects } from "./function-effects.js";
 import {
   FUNCTION_LIMITS,
@@ -27,6 +37,8 @@ interface FunctionNodeInit {
   readonly cell: StateCell;
   /** The largest frame that a call can carry. */
   readonly maxFrameBytes: number;
+  /** Of an arbiter: what it knows before it has heard a node. */
+  readonly arbiter?: Learned | undefined;
   /** Called after each turn with the time until the next one is due, if there is one. Resolves before the call is answered. */
   readonly wakeIn?: (delayMs: number) => Promise<void>;
 }
@@ -38,11 +50,27 @@ interface Outgoing {
   readonly frames: readonly WaitingFrame[];
 }
 
+interface Call {
+  readonly frames: readonly Uint8Array[];
+  readonly from: string;
+}
+
+/** What a turn is for: the frames of calls, the result of an effect that the generation `ofLife` has requested, or neither. */
+interface Occasion {
+  readonly calls?: readonly Call[];
+  readonly result?: EngineInput;
+  readonly ofLife?: number;
+}
+
 /** Composes the node and starts its parts. Throws a `SystoleError` with all problems. */
 export async function createFunctionNode(init: FunctionNodeInit): Promise<FunctionNode> {
   const mailbox = new Mailbox(init.maxFrameBytes);
   const transport = hostService(Transport, mailbox, mailbox.medium);
-  const services = [...servicesOf(init.host), transport];
+  const services = [
+    ...servicesOf(init.host),
+    transport,
+    hostService(ResourcePolicy, arbiterPolicy, "arbiter"),
+  ];
   const composed = await composeInto(
     new PlainTable(),
     compositionOf(init.model, init.plugins, init.host.runtime, services),
@@ -55,12 +83,17 @@ export class FunctionNode {
   private readonly media: Media;
   private readonly effects: FunctionEffects;
   private readonly configuration: string;
+  private readonly sealer: Sealer | undefined;
+  /** The inputs from the frames of the present attempt, and its events of the media. */
   private heard: EngineInput[] = [];
+  private events: EngineEvent[] = [];
   private lastView: ClusterView | undefined;
   private lastOutgoing: Outgoing | undefined;
   private dueAtMs = Number.POSITIVE_INFINITY;
   /** Runs the turns of this instance one after the other. */
   private readonly turns = new Mutex();
+  /** Calls that wait share one turn. With a turn each, an instance that has been slow would work off calls that were given up, and never catch up. */
+  private gathered: { readonly calls: Call[]; readonly answer: Promise<Outgoing> } | undefined;
 
   constructor(
     private readonly init: FunctionNodeInit,
@@ -75,26 +108,31 @@ export class FunctionNode {
       composed,
       done: (input, life) => this.done(input, life),
     });
+    this.sealer = sealerOf(model, composed);
     this.media = mediaOf(model, composed, {
       received: (link, message) => this.heard.push({ kind: "frame.received", link, message }),
       // The signed call names the sender.
       unreadable: (node, reason) =>
         this.heard.push({ kind: "peer.unreadable", node, reason, isCertain: true }),
-      event: (event) => this.effects.emit(event),
+      event: (event) => this.events.push(event),
     });
   }
 
   /** Processes frames of another node. Throws when the cell cannot be reached, or when other instances have saved first too often. */
-  async receive(frames: readonly Uint8Array[], from: string): Promise<Outgoing> {
-    this.heard = [];
-    this.mailbox.deliver(frames, from);
-    const { heard } = this;
-    return await this.turn(heard, undefined);
+  receive(frames: readonly Uint8Array[], from: string): Promise<Outgoing> {
+    const calls = this.gathered?.calls ?? [];
+    calls.push({ frames, from });
+    const turn = (): Promise<Outgoing> => {
+      this.gathered = undefined;
+      return this.saved({ calls });
+    };
+    this.gathered ??= { calls, answer: Promise.resolve().then(() => this.turns.run(turn)) };
+    return this.gathered.answer;
   }
 
   /** Does what is due. Harmless when nothing is. */
   wake(): Promise<Outgoing> {
-    return this.turn([], undefined);
+    return this.turn({});
   }
 
   /** The view after the last turn of this instance. Undefined: there was none. */
@@ -125,7 +163,7 @@ export class FunctionNode {
   /** The result of an effect is the input of another turn. If it cannot be saved, the operation counts as unanswered after its time limit. */
   private async done(input: EngineInput, life: number): Promise<void> {
     try {
-      await this.turn([input], life);
+      await this.turn({ result: input, ofLife: life });
     } catch (error) {
       this.init.host.logger.error("state.write-failed", {
         name: this.init.model.self,
@@ -134,18 +172,23 @@ export class FunctionNode {
     }
   }
 
-  private turn(inputs: readonly EngineInput[], ofLife: number | undefined): Promise<Outgoing> {
-    return this.turns.run(() => this.saved(inputs, ofLife));
+  private turn(occasion: Occasion): Promise<Outgoing> {
+    return this.turns.run(() => this.saved(occasion));
   }
 
-  /** Loads the state, steps the engine, saves, and carries out the effects. A turn that cannot be saved has no effects. */
-  private async saved(inputs: readonly EngineInput[], ofLife: number | undefined): Promise<Outgoing> {
-    const { cell, host, model, wakeIn } = this.init;
+  /**
+   * Loads the state, steps the engine, saves, and carries out the effects. A turn that cannot be saved has no effects. Frames leave
+   * only as part of a saved state, so no two that leave are sealed with the same counter.
+   */
+  private async saved(occasion: Occasion): Promise<Outgoing> {
+    const { cell, host, model, arbiter, wakeIn } = this.init;
     for (let attempt = 0; attempt < FUNCTION_LIMITS.conflicts; attempt += 1) {
       const held = await cell.load();
       const before = held === undefined ? undefined : await unpackState(held.bytes);
       if (held !== undefined && before === undefined) throw unreadable(model.self);
-      const turn = takeTurn({ ...this.turnOf(before, inputs), ofLife });
+      const learned = arbiter && (before?.learned ?? arbiter);
+      await this.sealer?.resume?.(before?.sealer, learned?.keys ?? {});
+      const turn = takeTurn(this.turnOf(before, learned, occasion));
       if (!(await cell.save(await packState(turn.state), held?.version))) {
         host.logger.debug("state.conflict", { attempt });
         continue;
@@ -154,18 +197,32 @@ export class FunctionNode {
       this.dueAtMs = host.clock.nowMs() + turn.nextInMs;
       const { generation, frames } = turn.state;
       this.lastOutgoing = { life: String(generation), frames };
+      for (const event of this.events.splice(0)) this.effects.emit(event);
       for (const effect of turn.effects) this.effects.perform(effect, generation);
-      if (Number.isFinite(turn.nextInMs)) await wakeIn?.(turn.nextInMs);
+      // No node would fetch what an arbiter does between two calls.
+      if (Number.isFinite(turn.nextInMs) && arbiter === undefined) await wakeIn?.(turn.nextInMs);
       return { life: String(generation), frames };
     }
     throw new Error(`${model.self}: others have saved first, ${FUNCTION_LIMITS.conflicts} times`);
   }
 
-  private turnOf(before: NodeState | undefined, inputs: readonly EngineInput[]): TurnInit {
-    const { model, host } = this.init;
+  /** Frames are opened anew in each attempt, because another instance may have opened them meanwhile. */
+  private turnOf(
+    before: NodeState | undefined,
+    learned: Learned | undefined,
+    { calls = [], result, ofLife }: Occasion,
+  ): TurnInit {
+    const { host } = this.init;
+    const model = learned === undefined ? this.init.model : modelWith(this.init.model, learned);
+    const waitKeepalives = learned === undefined ? FUNCTION_LIMITS.frameKeepalives : 1;
+    [this.heard, this.events] = [[], []];
+    this.mailbox.take();
+    for (const { frames, from } of calls) this.mailbox.deliver(frames, from);
     return {
       before,
-      inputs,
+      inputs: result === undefined ? this.heard : [result],
+      ofLife,
+      learned,
       wallMs: host.clock.wallMs(),
       configuration: this.configuration,
       newUuid: () => host.randomBytes(16),
@@ -174,6 +231,7 @@ export class FunctionNode {
           model,
           composed: this.composed,
           identity: { generation, uuid: Uint8Array.from(uuid) },
+          history: FUNCTION_LIMITS.history,
           restored: { policy, nodes, fencing: undefined },
           fits: (message, whole) => this.media.fits(message, whole),
           seedBytes: host.randomBytes(SEED_BYTES),
@@ -183,11 +241,8 @@ export class FunctionNode {
         for (const effect of effects)
           if (effect.kind === "frame.send")
             this.media.send(effect.message, effect.links, effect.to, effect.whole);
-        return withFrames(
-          state,
-          this.mailbox.take(),
-          FUNCTION_LIMITS.frameKeepalives * model.timings.keepaliveMs,
-        );
+        const frames = withFrames(state, this.mailbox.take(), waitKeepalives * model.timings.keepaliveMs);
+        return { ...frames, sealer: this.sealer?.snapshot?.() };
       },
     };
   }

@@ -1,5 +1,6 @@
 // The saved state of a node in a function: everything that a daemon has in memory and on its disk.
 import { through } from "../byte-streams.js";
+import type { Learned } from "./function-arbiter.js";
 
 /** Limits of a node in a function. */
 export const FUNCTION_LIMITS = {
@@ -9,6 +10,8 @@ export const FUNCTION_LIMITS = {
   frameKeepalives: 3,
   /** Total size of all waiting frames. */
   frameBytes: 262_144,
+  /** Messages that are kept for peers that miss them. Every turn reads and writes them all. */
+  history: 32,
   /** How often a call starts again because another one has saved first. After that it fails, and the caller repeats it. */
   conflicts: 10,
   /** An operation without a report counts as unknown this long after its time limit. */
@@ -50,6 +53,9 @@ export interface NodeState {
   /** What the policy and membership have saved for the next start. */
   readonly policy?: unknown;
   readonly nodes?: unknown;
+  /** Of an arbiter: what it has learned, and the snapshot of its sealer. Both outlast a restart. */
+  readonly learned?: Learned | undefined;
+  readonly sealer?: unknown;
   readonly pending: readonly Pending[];
   readonly frames: readonly WaitingFrame[];
   /** Number of the last frame that was sent. */

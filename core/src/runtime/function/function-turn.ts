@@ -1,6 +1,7 @@
 // One turn of a node in a function, without I/O: from the loaded state and new inputs it computes the state to save, and the effects to carry out
 // afterwards.
 import { StateMismatch, type Engine, type EngineEffect, type EngineInput } from "../../engine/index.js";
+import { learn, type Learned } from "./function-arbiter.js";
 import { FUNCTION_LIMITS, timeAt, type NodeState, type Pending } from "./function-state.js";
 
 export interface TurnInit {
@@ -10,6 +11,8 @@ export interface TurnInit {
   readonly ofLife?: number | undefined;
   readonly wallMs: number;
   readonly configuration: string;
+  /** Of an arbiter: what it knows before this turn. */
+  readonly learned?: Learned | undefined;
   /** Creates a uuid for a node that has none yet. */
   readonly newUuid: () => Uint8Array;
   /** Creates an engine for this state, which is then resumed or started. */
@@ -18,7 +21,7 @@ export interface TurnInit {
   readonly post: (
     state: Pick<NodeState, "frames" | "lastFrame" | "time">,
     effects: readonly EngineEffect[],
-  ) => Pick<NodeState, "frames" | "lastFrame">;
+  ) => Pick<NodeState, "frames" | "lastFrame" | "sealer">;
 }
 
 interface Turn {
@@ -45,10 +48,12 @@ export function takeTurn(init: TurnInit): Turn {
   // Waiting messages are processed before a silent node can be declared dead.
   if (inputs.length === 0 || engine.deadline() <= nowMs)
     effects.push(...engine.step({ kind: "tick" }, nowMs, wallMs));
+  const { learned, edits = [] } = init.learned === undefined ? {} : learn(init.learned, engine, inputs);
+  for (const edit of edits) effects.push(...engine.step(edit, nowMs, wallMs));
   const answered = idsOf(inputs);
   const waiting = state.pending.filter(({ id }) => !answered.has(id));
   const pending = [...waiting, ...asked(effects, nowMs)];
-  const next = { ...state, ...kept(effects), ...init.post(state, effects), pending };
+  const next = { ...state, ...kept(effects), ...init.post(state, effects), pending, learned };
   const dueMs = Math.min(engine.deadline(), ...pending.map((one) => one.dueMs));
   const nextInMs = Math.max(0, dueMs - nowMs);
   // After a violated invariant the node starts again, without the engine's snapshot.

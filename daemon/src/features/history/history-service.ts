@@ -89,7 +89,7 @@ class HistoryTask implements DaemonTask {
   }
 
   private members(): string[] {
-    return this.context.handle.status().nodes.flatMap(({ name, kind }) => (kind === "ping" ? [] : name));
+    return this.context.handle.status().nodes.flatMap(({ name, kind }) => (kind === "normal" ? name : []));
   }
 
   private history(): NodeHistory {

@@ -203,6 +203,12 @@ export class Admission {
     if (!hasQuorum(model()) && !model().nodes.includes(name))
       throw new Error("the cluster needs a quorum before it grows; `systole invite` on a node adds one");
     const { nodes } = handle.status();
+    const arbiter = nodes.find(({ kind }) => kind === "arbiter");
+    if (arbiter?.name === name) throw new Error(`${name} is the arbiter; choose another name with --node`);
+    if (arbiter !== undefined && arbiter.state !== "active")
+      throw new Error(
+        `a new node must hear the arbiter ${arbiter.name}, which does not answer; see \`systole status\``,
+      );
     const state = nodes.find((node) => node.name === name)?.state;
     if (state === "up" || state === "active")
       throw new Error(

@@ -72,7 +72,7 @@ export function invite(options: InviteOptions, terminal: Terminal): Promise<numb
     const added = await addMajority(options.runDir);
     const invited = await invitation(options, tokens);
     const dead = (await statusOf(options.runDir)).nodes.filter(
-      ({ kind, state }) => kind === "normal" && state === "dead",
+      ({ kind, state }) => kind !== "ping" && state === "dead",
     );
     const sentences = [
       ...(added ? ["The cluster had no quorum; it has a majority now."] : []),
@@ -173,7 +173,12 @@ export function deleteNodes(
     const request = { command: "node", edit: { kind: "delete", nodes: names }, stop: true, force } as const;
     const answer = await requestOperation(request, options, terminal);
     if (!answer.ok) return answer;
-    const heard = nodes.flatMap(({ name, state }) => (state === "active" ? name : []));
+    const heard = nodes.flatMap(({ name, kind, state }) =>
+      kind === "normal" && state === "active" ? name : [],
+    );
+    const machines = names.filter(
+      (name) => !nodes.some((node) => node.name === name && node.kind === "arbiter"),
+    );
     // Nodes of earlier releases, with heartbeat's files or in another mode than `enforce` do not take keys from the record.
     const revoked =
       keys.ok &&
@@ -183,14 +188,14 @@ export function deleteNodes(
         heard.filter((name) => !names.includes(name)),
       ).catch(errorText));
     const changed = answer.changed !== false || revoked === true;
-    const unaware = names.filter((name) => !heard.includes(name));
+    const unaware = machines.filter((name) => !heard.includes(name));
     const parts = [
       answer.reason,
       typeof revoked === "string"
         ? revoked
         : keys.ok &&
           changed &&
-          `the key of ${names.join(" and of ")} is revoked; run \`systole leave\` there`,
+          `the key of ${names.join(" and of ")} is revoked; ${machines.length > 0 ? "run `systole leave` there" : "delete the function"}`,
       keys.ok &&
         changed &&
         unaware.length > 0 &&

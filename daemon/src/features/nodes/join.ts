@@ -383,7 +383,7 @@ function isActive({ nodes: [own] }: StatusDocument): boolean {
 function expectHeard(status: StatusDocument, port: number): void {
   if (isActive(status)) return;
   const silent = status.nodes.filter(
-    ({ kind, state }) => kind === "normal" && (state === "init" || state === "dead"),
+    ({ kind, state }) => kind !== "ping" && (state === "init" || state === "dead"),
   );
   const who = silent.map(({ name }) => name).join(", ") || "the other nodes";
   throw new Error(

@@ -94,7 +94,9 @@ function isLast({ nodes }: StatusDocument): boolean {
 }
 
 function heardPeers({ node: self, nodes }: StatusDocument): readonly string[] {
-  return nodes.flatMap(({ name, state }) => (state === "active" && name !== self ? name : []));
+  return nodes.flatMap(({ name, kind, state }) =>
+    kind === "normal" && state === "active" && name !== self ? name : [],
+  );
 }
 
 function questionFor(status: StatusDocument | undefined, units: readonly string[]): string {

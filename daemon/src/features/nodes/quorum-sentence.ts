@@ -1,5 +1,5 @@
 // Says what a cluster with this number of nodes survives, and what it cannot promise.
-import type { ClusterModel } from "@systole/core";
+import { type ClusterModel, namesOfMembers } from "@systole/core";
 
 interface MajoritySettings {
   readonly weights?: Readonly<Record<string, number>>;
@@ -23,7 +23,8 @@ export function failoverSentence(model: ClusterModel, hasConsensus: boolean): st
   if (nodes.length === 1)
     return `With one node nothing can take over.${isFenced || hasConsensus ? "" : ` Two nodes ${NO_FAILOVER}.`}`;
   // Consensus begins a moment after the third node has joined.
-  const failsOver = hasConsensus || (nodes.length === 2 ? isFenced : providers.quorums?.includes("majority"));
+  const failsOver =
+    hasConsensus || (namesOfMembers(model).length === 2 ? isFenced : providers.quorums?.includes("majority"));
   if (failsOver === true)
     return `If the primary fails, a standby takes over by itself. ${quorumSentence(model)}`;
   return nodes.length === 2
@@ -31,18 +32,19 @@ export function failoverSentence(model: ClusterModel, hasConsensus: boolean): st
     : `Without a majority as their quorum, the ${nodes.length} nodes switch over, but do not fail over by themselves; docs/partitions.md shows how to add one.`;
 }
 
-export function quorumSentence({ nodes, providers, plugins }: ClusterModel): string {
+export function quorumSentence(model: ClusterModel): string {
+  const { nodes, arbiter, providers, plugins } = model;
   const { quorums = [], fenceDevices = [] } = providers;
   const {
     twoNodes,
     tieBreaker,
     weights = {},
   } = (plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with ?? {}) as MajoritySettings;
-  const count = nodes.length;
+  const count = namesOfMembers(model).length;
   const hasDevice = typeof tieBreaker === "object" && !Array.isArray(tieBreaker);
   const isDecided = quorums.some((name) => !/^(majority|ping|mqtt:.*)$/.test(name));
   const hasVotes = quorums.includes("majority");
-  if (count === 1) {
+  if (nodes.length === 1) {
     const two =
       twoNodes === undefined
         ? ""
@@ -63,5 +65,6 @@ export function quorumSentence({ nodes, providers, plugins }: ClusterModel): str
   if (weighted.length > 0)
     return `Only a side with most of the votes serves; by \`weights\` ${weighted.join(", ")}.`;
   const spare = Math.floor((hasDevice ? count : count - 1) / 2);
-  return `With ${count} nodes any ${spare === 1 ? "one" : spare} can fail, and only one side of a partition serves.`;
+  const members = arbiter === undefined ? `${count} nodes` : `${nodes.length} nodes and an arbiter`;
+  return `With ${members} any ${spare === 1 ? "one" : spare} can fail, and only one side of a partition serves.`;
 }

@@ -205,6 +205,10 @@ export async function readConfiguration(
   }
   const [first, ...others] = nodes;
   if (first === undefined) return { ok: false, problems, sources };
+  if (model.arbiter !== undefined) {
+    const ofArbiter = { ...first.model, self: model.arbiter.name };
+    others.push({ model: ofArbiter, blueprint: await composeBlueprint(signing(ofArbiter)) });
+  }
   return { ok: true, nodes: [first, ...others], signs: model.providers.authenticator !== undefined };
 }
 

@@ -170,6 +170,7 @@ function assumptionsOf(
     ) === true
       ? ["agents set no attributes, so rules see only those of the configuration and of --attribute"]
       : []),
+    ...(model.arbiter === undefined ? [] : [`${model.arbiter.name}: simulated without the delay of calls`]),
     ...(signs ? [] : ["frames are signed by the simulator: the secret keys of other nodes are not here"]),
     ...(devices.length > 0
       ? [

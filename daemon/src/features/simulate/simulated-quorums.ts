@@ -31,7 +31,9 @@ const nameIn = (setting: unknown): string | undefined =>
 export function decidingQuorums(model: ClusterModel): readonly string[] {
   const { tieBreaker, twoNodes } = majoritySettings(model);
   const inMajority =
-    model.nodes.length === 2 && twoNodes !== undefined ? [nameIn(twoNodes)] : [MAJORITY, nameIn(tieBreaker)];
+    model.nodes.length === 2 && model.arbiter === undefined && twoNodes !== undefined
+      ? [nameIn(twoNodes)]
+      : [MAJORITY, nameIn(tieBreaker)];
   const names = (model.providers.quorums ?? []).flatMap((name) => (name === MAJORITY ? inMajority : name));
   return [...new Set(names.filter((name) => name !== undefined))];
 }

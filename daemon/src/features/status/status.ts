@@ -182,8 +182,12 @@ function watchdogText(watchdog: NonNullable<Node["watchdog"]>, isSelf: boolean):
 }
 
 /** The node's watchdog, how it protects its frames, and the weight and site that an operator gave it. */
-function nodeRemark({ state, weight, site, frames, watchdog }: Node, isSelf: boolean): readonly Sentence[] {
+function nodeRemark(
+  { kind, state, weight, site, frames, watchdog }: Node,
+  isSelf: boolean,
+): readonly Sentence[] {
   const said = [
+    ...(kind === "arbiter" ? ["only votes"] : []),
     ...(watchdog === undefined || state === "dead" ? [] : [watchdogText(watchdog, isSelf)]),
     ...(frames === undefined || frames === "nothing" ? [] : [`sends ${frames} frames`]),
     ...(weight === undefined ? [] : [`weight ${weight}`]),

@@ -12,6 +12,7 @@ import {
 } from "@systole/core/ports";
 import { definedFields } from "../../kit/defined-fields.js";
 import type { AddressSafety } from "./address-safety.js";
+import { arbiterModel } from "./arbiter.js";
 import type { ResourceMeaning } from "./check-cluster.js";
 import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
 import { settingsIn } from "./feature-settings.js";
@@ -213,6 +214,7 @@ function optionalParts(parts: ModelParts): Partial<ClusterModel> {
   );
   return {
     ...(addresses.some(([, own]) => own.length > 0) && { nodeAddresses: Object.fromEntries(addresses) }),
+    ...(yaml.arbiter !== undefined && { arbiter: arbiterModel(yaml.arbiter, timings, parts.directory) }),
     ...(cluster.clusterName !== undefined && { cluster: cluster.clusterName.value }),
     ...(requests.length > 0 && { requests: Object.fromEntries(requests) }),
     clientAccess: clientAccess(cluster),

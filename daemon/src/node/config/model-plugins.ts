@@ -2,6 +2,7 @@
 import { OPERATION_TIMEOUT_MS, type PluginUse } from "@systole/core";
 import { type MembershipTimings, isRecord } from "@systole/core/ports";
 import { definedFields } from "../../kit/defined-fields.js";
+import { ARBITER_TRANSPORT } from "./arbiter.js";
 import type { ModelParts } from "./build-model.js";
 import { DEFAULT_UDP_PORT, mediumTarget, type ClusterSettings, type Medium } from "./cluster-settings.js";
 import { hasFencing, ownFenceDevices, stonithPlugin } from "./fencing-config.js";
@@ -32,6 +33,9 @@ export function pluginsOf(parts: ModelParts, agents: ReadonlySet<string>): reado
     { use: "auth-sealed", with: { self, ...sealing } },
   ];
   const named = (yaml.plugins ?? []).map((entry) => pluginUse(withWeights(entry, yaml), directory));
+  // Only loaded: the link to an arbiter has its own configuration, which can change while the daemon runs.
+  const lacksHttp = yaml.arbiter !== undefined && !named.some(({ use }) => use.endsWith(ARBITER_TRANSPORT));
+  if (lacksHttp) named.push({ use: ARBITER_TRANSPORT, with: { links: {} } });
   return joinBrokers(needed, named, cluster.clusterName?.value);
 }
 

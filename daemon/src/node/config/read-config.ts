@@ -36,6 +36,7 @@ import {
   type SecurityChoice,
 } from "./security.js";
 import { keysInAuthkeys, keysOf, NO_KEYS, type AuthKeys } from "./signing-keys.js";
+import { checkArbiter } from "./arbiter.js";
 import { checkBesideHaCf, checkSystoleYaml } from "./systole-yaml/check-systole-yaml.js";
 import { checkInstances, failbackOf, givenMeanings, groupsOf } from "./systole-yaml/groups-from-yaml.js";
 import { checkNoQuorum } from "./systole-yaml/isolation.js";
@@ -258,15 +259,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
   const { options, haDirectory, machine, self, systoleYaml, systoleYamlFile } = reading;
   const { cluster, groups, settingsFile, resourcesFile, keysFile } = written;
   const { settings } = systoleYaml;
-  const timings = settingsFile.check((found) => {
-    checkSettings(cluster, machine, found);
-    checkSelf(self, cluster, found);
-    checkStonith(self.name, cluster, settings.quorum, found);
-    const times = membershipTimings(cluster, found, written.times);
-    const resources = written.groups.reduce((sum, group) => sum + group.resources.length, 0);
-    checkFastTimes(cluster, times, machine, resources, found);
-    return times;
-  });
+  const timings = checkedTimings(reading, written);
   const security = securityChoice({
     hasInsecureOption: options.insecure === true,
     settings: systoleYaml,
@@ -297,6 +290,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     );
     if (options.isElsewhere !== true) checkSealing(sealing, keyless, cluster, systoleYaml.place, found);
     checkReaders(systoleYaml, machine, found);
+    checkArbiter(systoleYaml, cluster, timings, found);
     for (const [one, value] of settingsIn(settings)) {
       const place = (...path: readonly PropertyKey[]): Position => systoleYaml.place(one.key, ...path);
       one.check(
@@ -313,6 +307,23 @@ function checked(reading: Reading, written: Written): LoadedConfig {
   const model = (): ClusterModel | undefined =>
     timings && buildModel({ ...parts, timings, yaml: settings, directory: haDirectory });
   return { ...loadedFrom(reading, written, model), resources: table, security };
+}
+
+/** Checks the settings of the cluster on the way. */
+function checkedTimings(
+  { machine, self, systoleYaml }: Reading,
+  written: Written,
+): MembershipTimings | undefined {
+  const { cluster, groups, settingsFile } = written;
+  return settingsFile.check((found) => {
+    checkSettings(cluster, machine, found);
+    checkSelf(self, cluster, found);
+    checkStonith(self.name, cluster, systoleYaml.settings.quorum, found);
+    const times = membershipTimings(cluster, found, written.times);
+    const resources = groups.reduce((sum, group) => sum + group.resources.length, 0);
+    checkFastTimes(cluster, times, machine, resources, found);
+    return times;
+  });
 }
 
 /** Returns how addresses are removed when the daemon fails. The problems may be in either file. */

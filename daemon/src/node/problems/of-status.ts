@@ -111,6 +111,13 @@ export const STATUS_PROBLEMS = {
     subject: "node",
     isShared: true,
   },
+  "arbiter-silent": {
+    text: "{node} does not hear {arbiter}, the member in a function",
+    matters: "The cluster has one vote less, so the failure of a node may stop all groups.",
+    advice:
+      "`systole events` on {node} and the log of the function say why; `systole node delete {arbiter}` removes it",
+    meaning: "The function does not answer in time, or cannot open the frames of this node.",
+  },
   "node-stopped": {
     text: "the daemon of {node} was stopped[; no node can take over if {last} fails]",
     matters: FEWER_NODES,

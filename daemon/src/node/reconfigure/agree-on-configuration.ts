@@ -1,7 +1,14 @@
 // `systole apply`, in two phases as in two-phase commit: every living node checks the new systole.yaml and reserves itself for it, and only if all
 // accept is it committed to the cluster record. Each node then applies what the record has, also one that was away.
 import { setTimeout as sleep } from "node:timers/promises";
-import { isSameData, type ClusterModel, everyNodeBut, firstOnes, tooLongFor } from "@systole/core";
+import {
+  isSameData,
+  type ClusterModel,
+  everyNodeBut,
+  firstOnes,
+  namesOfMembers,
+  tooLongFor,
+} from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { type Logger, type MemberChange, type RecordChange, waitFor } from "@systole/core/ports";
 import * as v from "valibot";
@@ -49,6 +56,19 @@ const Keys = v.object({ keys: v.array(v.unknown()) });
 function hasCrcKey({ plugins }: ClusterModel): boolean {
   const signing = plugins.find(({ use }) => use === "auth-classic")?.with;
   return v.is(Keys, signing) && signing.keys.some((key) => v.is(Crc, key));
+}
+
+/** A machine that joins brings its key itself; that of an arbiter is in the configuration. */
+function memberChange(was: ClusterModel, is: ClusterModel, joining: string | undefined): MemberChange {
+  const [before, after] = [namesOfMembers(was), namesOfMembers(is)];
+  const add = after.filter((name) => !before.includes(name) && name !== joining);
+  const gone = before.filter((name) => !after.includes(name));
+  const arbiter = is.arbiter && add.includes(is.arbiter.name) ? is.arbiter : undefined;
+  return {
+    ...(add.length > 0 && { add }),
+    ...(gone.length > 0 && { delete: gone }),
+    ...(arbiter && { keys: { [arbiter.name]: [arbiter.publicKey] } }),
+  };
 }
 
 interface Recorded {
@@ -167,9 +187,7 @@ export class Agreement {
           ).takenAddresses(configuration.model, change.next.model, handle);
     if (taken.length > 0) return { ok: false, reason: `nothing was changed: ${firstOnes(taken).join("; ")}` };
     const [before, after] = [configuration.model.nodes, change.next.model.nodes];
-    const add = after.filter((name) => !before.includes(name) && name !== more.join?.node);
-    const gone = before.filter((name) => !after.includes(name));
-    const members = { ...(add.length > 0 && { add }), ...(gone.length > 0 && { delete: gone }), ...more };
+    const members = { ...memberChange(configuration.model, change.next.model, more.join?.node), ...more };
     const { base } = examined;
     // A joining node starts only after the answer, so the cluster does not come to rest before.
     const request = {

@@ -177,7 +177,7 @@ export function needsRestart(
 /** What prevents the change in the present state of the cluster. */
 export function obstaclesInCluster(
   { settingsPath, resourcesPath, change }: Pick<Examined, "settingsPath" | "resourcesPath" | "change">,
-  running: Pick<ClusterModel, "nodes">,
+  running: Pick<ClusterModel, "nodes" | "arbiter">,
   handle: Pick<ClusterHandle, "status">,
 ): readonly Problem[] {
   if (change === undefined || !changesSomething(change)) return [];
@@ -198,6 +198,13 @@ export function obstaclesInCluster(
       "change.needs-restart",
       `${name} is not in the new configuration, but its daemon runs; run \`systole node delete ${name}\`, which stops and deletes it`,
     );
+  const [was, is] = [running.arbiter, model.arbiter];
+  const swapsRole = model.nodes.includes(was?.name ?? "") || running.nodes.includes(is?.name ?? "");
+  if (
+    swapsRole ||
+    (was !== undefined && is !== undefined && (was.name !== is.name || was.publicKey !== is.publicKey))
+  )
+    inSettings.error(WHOLE_FILE, "change.needs-restart", OTHER_ARBITER);
   // A single new node gets its vote when it joins; several new nodes count at once.
   const wouldLose = added.length > 1 && 2 * living.length <= model.nodes.length;
   if (wouldLose && (model.providers.quorums ?? []).length > 0)
@@ -208,6 +215,9 @@ export function obstaclesInCluster(
     );
   return [...inResources.found, ...inSettings.found];
 }
+
+const OTHER_ARBITER =
+  "an arbiter cannot take the place of another member, or give its own to one; run `systole node delete` first";
 
 const BESIDE_HEARTBEAT =
   "a node runs heartbeat, whose protocol does not support changes of running groups and nodes; restart one daemon after the other";

@@ -1,5 +1,6 @@
 // `systole node add` and `systole node delete` on a running cluster: changes the cluster and the systole.yaml that all nodes agree on.
 import { setTimeout as sleep } from "node:timers/promises";
+import { namesOfMembers } from "@systole/core";
 import {
   textField,
   textMessage,
@@ -55,7 +56,7 @@ export class NodeEdits {
     if (agreement.agreed === undefined) return;
     if (wasMember && deleted.includes(self)) void this.retire("the cluster record");
     const stale = nodes.filter(
-      ({ name }) => deleted.includes(name) && !configuration.model.nodes.includes(name),
+      ({ name }) => deleted.includes(name) && !namesOfMembers(configuration.model).includes(name),
     );
     if (stale.length > 0)
       void handle.editNodes({ kind: "delete", nodes: stale.map(({ name }) => name), isDecided: true });
@@ -143,7 +144,7 @@ export class NodeEdits {
       if (!answer.ok || unknown.length === names.length) return answer;
     }
     const gone = names.filter((name) => all.includes(name));
-    const running = this.heard(gone);
+    const running = this.running(gone);
     if (running.length > 0 && request.stop !== true)
       return { ok: false, reason: `${running[0]} is not dead; stop it first` };
     if (
@@ -178,9 +179,10 @@ export class NodeEdits {
   ): Promise<Answer> {
     const { handle, agreement, configuration } = this.init;
     const { policy } = handle.status();
-    const isShared = agreement.isWhole && gone.some((name) => configuration.model.nodes.includes(name));
+    const isShared =
+      agreement.isWhole && gone.some((name) => namesOfMembers(configuration.model).includes(name));
     const isRecorded = isShared || gone.some((name) => Object.hasOwn(policy.record?.members ?? {}, name));
-    const running = this.heard(gone);
+    const running = this.running(gone);
     const refusal =
       (policy.record !== undefined && request.force !== true ? await this.whyNoLeader(signal) : undefined) ??
       this.whyTooFew(gone, isShared);
@@ -235,6 +237,11 @@ export class NodeEdits {
   private heard(names: readonly string[]): readonly string[] {
     const unheard = unheardNodes(this.init.handle.status(), names);
     return names.filter((name) => !unheard.includes(name));
+  }
+
+  /** Those that must stop before they are deleted. An arbiter runs nothing, and its vote may be needed for the change. */
+  private running(names: readonly string[]): readonly string[] {
+    return this.heard(names).filter((name) => name !== this.init.configuration.model.arbiter?.name);
   }
 
   /** Nodes that have confirmed their stop need no operator to vouch for it, and may have taken the majority with them. */

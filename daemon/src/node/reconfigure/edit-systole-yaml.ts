@@ -7,6 +7,7 @@ import { featureSettings } from "../config/feature-settings.js";
 
 /** Taken over from the agreed text as a whole. */
 const sharedKeys = (): readonly string[] => [
+  "arbiter",
   "groups",
   "resources",
   "constraints",
@@ -155,6 +156,7 @@ export function withListedNodes(
   for (const name of gone) {
     const key = listedAs(document, name);
     if (key !== undefined) document.deleteIn(["nodes", key]);
+    if (document.getIn(["arbiter", "name"]) === name) document.delete("arbiter");
     forgetInGroups(document, name);
     forgetOverride(document, name);
   }

@@ -3,6 +3,7 @@ import {
   type ClusterModel,
   firstOnes,
   isSameData,
+  namesOfMembers,
   isSameResource,
   predecessors,
   specOf,
@@ -64,13 +65,17 @@ export function changedGroups(
 /** Changes of nodes, failback, placement rules and the settings of features, as a sentence; undefined: none. */
 export function changedRules(before: ClusterModel, after: ClusterModel): string | undefined {
   const [one, other] = [before.placement, after.placement];
-  const added = after.nodes.filter((name) => !before.nodes.includes(name));
-  const deleted = before.nodes.filter((name) => !after.nodes.includes(name));
+  const [was, is] = [namesOfMembers(before), namesOfMembers(after)];
+  const added = is.filter((name) => !was.includes(name));
+  const deleted = was.filter((name) => !is.includes(name));
+  const isArbiterOther =
+    before.arbiter?.name === after.arbiter?.name && !isSameData(before.arbiter, after.arbiter);
   const isFailbackOther = after.placement === undefined && before.failback !== after.failback;
   const said = [
     ...(before.cluster === after.cluster ? [] : ["the name of the cluster changed"]),
     ...(added.length > 0 ? [`new nodes: ${added.join(", ")}`] : []),
     ...(deleted.length > 0 ? [`deleted nodes: ${deleted.join(", ")}`] : []),
+    ...(isArbiterOther ? ["the arbiter changed"] : []),
     ...(isFailbackOther ? [`failback changed from ${before.failback} to ${after.failback}`] : []),
     ...(isSameData(one?.constraints, other?.constraints) ? [] : ["constraints changed"]),
     ...(isSameData(rulesOf(one, after), rulesOf(other, before))

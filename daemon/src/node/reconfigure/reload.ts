@@ -1,5 +1,6 @@
 // Handles SIGHUP, and the requests that concern the configuration of a running daemon, such as `systole plan`, `apply` and `reload`.
 import { setTimeout as sleep } from "node:timers/promises";
+import { namesOfMembers } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { type Logger, timeLimit } from "@systole/core/ports";
 import type { GivenFile } from "../config/config-file.js";
@@ -140,7 +141,12 @@ export class Reloads {
     const { path, text: before, model } = configuration;
     const next = proposal.change?.next;
     const apply = (until: AbortSignal): Promise<Answer> => agreement.apply(proposal, until);
-    if (before === undefined || next?.model.nodes.join() !== model.nodes.join()) return apply(signal);
+    if (
+      before === undefined ||
+      next === undefined ||
+      namesOfMembers(next.model).join() !== namesOfMembers(model).join()
+    )
+      return apply(signal);
     const undo = async (why: string): Promise<Answer> => {
       this.log.warn("daemon.configuration.undone", { reason: why });
       const former = await this.withPendingKeys(

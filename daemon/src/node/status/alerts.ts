@@ -106,6 +106,10 @@ function nodeAlerts(status: Situation): readonly Alert[] {
     const { name, kind, state, generation } = one;
     if (kind === "ping")
       return state === "dead" ? newAlert("ping-node-silent", [name], { host: name, node }) : [];
+    if (kind === "arbiter")
+      return state === "dead" || state === "init"
+        ? newAlert("arbiter-silent", [name], { arbiter: name, node })
+        : [];
     if (silent.includes(one)) {
       const silence = generation === 0 ? "has not been heard since this daemon started" : "is not heard";
       const advice =

@@ -95,7 +95,7 @@ const Group = v.object({
 
 const Node = v.object({
   name: v.string(),
-  kind: v.picklist(["normal", "ping"]),
+  kind: v.picklist(["normal", "ping", "arbiter"]),
   state: v.picklist(["init", "up", "active", "dead", "ping"]),
   reason: described(v.string(), "why the node is in that state, as a fixed word"),
   dialect: described(v.picklist(["unknown", "heartbeat", "systole"]), "the protocol that its daemon uses"),

@@ -59,6 +59,8 @@ async function story(host: string): Promise<readonly string[]> {
   try {
     machines.push(await startMachine("alpha", init), await startMachine("beta", init));
     const told = await live(machines, provider, cables, deeds);
+    const links = machines[0]?.cluster.view().nodes.flatMap((node) => node.links) ?? [];
+    expect(links.map(({ state }) => state)).toEqual(["up", "up", "up", "up"]);
     stateBytes.set(host, (await provider.cell.load())?.bytes.length ?? 0);
     return [...told, ...judged(provider.events)];
   } finally {

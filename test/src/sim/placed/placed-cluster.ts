@@ -33,7 +33,7 @@ export function placed({
   ...options
 }: PlacedOptions): SimulatedCluster {
   const configuration = {
-    nodes,
+    nodes: nodes.filter((name) => name !== options.arbiter),
     groups,
     ...(constraints !== undefined && { constraints }),
     ...(sites !== undefined && { sites }),

@@ -3,6 +3,7 @@ import * as v from "valibot";
 import type { SchemaOf } from "../../../kit/schemas.js";
 import { featureSettings } from "../feature-settings.js";
 import { DIGEST } from "../plugin-entry.js";
+import { Arbiter } from "./arbiter-schema.js";
 import { Authentication, clusterKeys, Heartbeat, Media } from "./cluster-schema.js";
 import { Fencing } from "./fencing-schema.js";
 import { Failback, Health, placementKeys } from "./group-schema.js";
@@ -155,6 +156,10 @@ const OwnKeys = mapping({
   quorum: optional(
     names(SYSTOLE_YAML_LIMITS.quorums),
     "Quorums that decide which part of a divided cluster may serve, e.g. `[majority]`. All of them must agree. Without any, the ping nodes decide. See docs/partitions.md.",
+  ),
+  arbiter: optional(
+    Arbiter,
+    "A member in a cloud function that only votes. `systole arbiter add` writes it, and `systole node delete` removes it. See docs/function-node.md.",
   ),
   isolation: optional(
     oneOf(["hold", "release", "fence", "freeze"]),
