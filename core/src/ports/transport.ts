@@ -37,6 +37,7 @@ export interface Transport extends Startable {
    * `form`: the medium can only carry frames in this form, by which it recognises the end of a frame. Messages without that form are not sent on it.
    * Absent: netstring.
    * `peer`: the medium only reaches this node, so messages for other nodes are not sent on it. Absent: it reaches several nodes, or this is unknown.
+   * `exclusive`: the medium leads to one node, which has no other medium, as a node in a function.
    * `packetBytes`: a larger frame would need IP fragments, which many paths drop. The medium gets one only while a peer runs heartbeat, or Systole
    * 1.0 or earlier. Absent: `maxFrameBytes`.
    */
@@ -46,6 +47,7 @@ export interface Transport extends Startable {
     readonly probe?: string;
     readonly form?: "string";
     readonly peer?: string;
+    readonly exclusive?: boolean;
   };
   attach(receiver: FrameReceiver): void;
   /**
@@ -190,6 +192,13 @@ export interface Sealer {
   keys(): KeyReport;
   /** Resolves when the change is completed, begun or refused, with a sentence. Never rejects. */
   change(request: KeyRequest): Promise<{ readonly ok: boolean; readonly reason: string }>;
+  /** Everything that sealing and opening change, as JSON, for a host that keeps nothing in memory. Absent: the sealer cannot run in a function. */
+  snapshot?(): unknown;
+  /**
+   * Goes on from a `snapshot`, or begins anew without one. `keys`: the public keys of each member, as the cluster record has them. Of all that go on
+   * from one snapshot, the host lets out the frames of only one.
+   */
+  resume?(snapshot: unknown, keys: Readonly<Record<string, readonly string[]>>): Promise<void>;
 }
 
 /** The first bytes of sealed frames. No frame of heartbeat begins with them. */

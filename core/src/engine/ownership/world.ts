@@ -12,6 +12,8 @@ import { GroupClaim } from "./group-claim.js";
 export interface Peer {
   readonly name: string;
   readonly state: NodeView["state"];
+  /** It only votes. */
+  readonly isArbiter?: boolean;
   /** It left the cluster and said goodbye. */
   readonly stopped?: boolean;
   /** Its last report. Undefined until it was heard since it last started. */
@@ -46,6 +48,8 @@ export interface World {
   readonly mustBeFenced: ReadonlySet<string>;
   /** Dead nodes that are not fenced and could take the same groups as this node, even if they owned none. Empty when a quorum prevents that. */
   readonly rivals: ReadonlySet<string>;
+  /** By peer that may run groups although it is not heard: why its frames cannot be opened. Undefined: none, or the quorum keeps it from serving. */
+  readonly unreadable?: ReadonlyMap<string, string> | undefined;
   /** What isolation permits this node to do. */
   readonly standing: Standing;
   /** Absent: no fence ends in the watchdog. */
@@ -56,7 +60,15 @@ export interface World {
 /** The parts of `World` that ownership has collected itself. */
 export type Observations = Pick<
   World,
-  "peers" | "behindSinceMs" | "leaving" | "standing" | "protection" | "mustBeFenced" | "rivals" | "nowMs"
+  | "peers"
+  | "behindSinceMs"
+  | "leaving"
+  | "standing"
+  | "protection"
+  | "mustBeFenced"
+  | "rivals"
+  | "unreadable"
+  | "nowMs"
 >;
 
 const NO_NODES: ReadonlySet<string> = new Set();
@@ -83,6 +95,7 @@ export function worldOf(
     elsewhereAgainMs: LIMITS.elsewhereAgainMs + LIMITS.elsewhereTurnMs * Math.max(0, order.indexOf(self)),
     mustBeFenced: found.mustBeFenced,
     rivals: quorum === true ? NO_NODES : found.rivals,
+    unreadable: found.unreadable,
     standing: found.standing,
     protection: found.protection,
     nowMs: found.nowMs,
@@ -95,7 +108,7 @@ export function peerOf(world: World, name: string): Peer | undefined {
 
 /** The peer is active and can take groups. */
 export function isReady(peer: Peer): boolean {
-  return peer.state === "active" && peer.report?.ready === true && !isAlone(peer);
+  return peer.state === "active" && peer.report?.ready === true && !isAlone(peer) && peer.isArbiter !== true;
 }
 
 /** The peer has checked whether the group runs there since it started, so it knows whether it can run the group. */
@@ -131,7 +144,7 @@ export function deadAmong(nodes: readonly NodeView[]): readonly string[] {
 /** Nodes that are dead, and those that this node has not heard since it started. */
 export function unheardAmong(nodes: readonly NodeView[]): readonly string[] {
   return nodes
-    .filter(({ kind, state }) => kind === "normal" && (state === "dead" || state === "init"))
+    .filter(({ kind, state }) => kind !== "ping" && (state === "dead" || state === "init"))
     .map(({ name }) => name);
 }
 
@@ -249,6 +262,7 @@ export class PeerReports {
       return {
         name,
         state,
+        ...(node.kind === "arbiter" && { isArbiter: true }),
         stopped: hasLeft(node),
         report: this.last.get(name),
         ...(aloneSinceMs !== undefined && { aloneSinceMs }),
