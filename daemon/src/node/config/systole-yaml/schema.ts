@@ -159,7 +159,7 @@ const OwnKeys = mapping({
   ),
   arbiter: optional(
     Arbiter,
-    "A member in a cloud function that only votes. `systole arbiter add` writes it, and `systole node delete` removes it. See docs/function-node.md.",
+    "A member in a cloud function that only votes. It is not written by hand: docs/function-node.md has the commands that add and remove it.",
   ),
   isolation: optional(
     oneOf(["hold", "release", "fence", "freeze"]),
