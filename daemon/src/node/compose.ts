@@ -230,11 +230,8 @@ function handleOf(
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look()),
     request: async (request) => {
       if (request.kind === "stop") companions.leaving();
-      if (
-        MOVES.includes(request.kind) &&
-        cluster.view().groups.some(({ obstacles }) => obstacles !== undefined)
-      )
-        await Promise.all([...beforeMoves].map((prepare) => prepare()));
+      if (MOVES.includes(request.kind))
+        await Promise.all([...beforeMoves].map((prepare) => prepare(request)));
       return cluster.request(request);
     },
     fencing: cluster.fencing,

@@ -87,6 +87,31 @@ describe("an address in a cloud", () => {
     },
   );
 
+  it("is an obstacle when it has not come for a while after its start, also after the stop", async () => {
+    const { agent, api, pass, after } = await node();
+    api.reads = "unavailable";
+    await after(11_000, agent.start(RESOURCE, signal));
+    expect(await agent.obstacle(RESOURCE, signal)).toBeUndefined();
+    await pass(20_000);
+    expect(await agent.obstacle(RESOURCE, signal)).toContain("no reading");
+    await agent.stop(RESOURCE, signal);
+    expect(await agent.obstacle(RESOURCE, signal)).toContain("no reading");
+  });
+
+  it("ends its obstacle on the serving node before any other, whenever the API comes back", async () => {
+    for (let downMs = 31_000; downMs < 50_000; downMs += 2000) {
+      const [serving, spare] = [await node(), await node()];
+      serving.api.reads = spare.api.reads = "unavailable";
+      void serving.agent.start(RESOURCE, signal);
+      for (let ms = 0; ms < downMs || (await serving.agent.obstacle(RESOURCE, signal)); ms += 1000) {
+        if (ms >= downMs) serving.api.reads = spare.api.reads = undefined;
+        const obstacle = await spare.agent.obstacle(RESOURCE, signal);
+        if (ms >= downMs) expect(obstacle).toBeDefined();
+        await Promise.all([serving.pass(1000), spare.pass(1000)]);
+      }
+    }
+  });
+
   it("does not start if the cloud refuses to take it from another machine", async () => {
     const { agent, api } = await node();
     api.writes = "refused";
@@ -102,6 +127,7 @@ describe("an address in a cloud", () => {
     for (let round = 0; round < 30; round += 1) {
       const result = await agent.status(RESOURCE, signal, MONITOR);
       seen.add(result.ok ? result.state : result.kind);
+      expect(await agent.obstacle(RESOURCE, signal)).toBeUndefined();
       await pass(10_000);
     }
     expect([...seen]).toEqual(["running", "unknown"]);

@@ -12,6 +12,7 @@
 // 1. Only a node that is serving changes anything in the cloud, and a stop asks the cloud nothing.
 // 2. Trouble with the API stops nothing. A start fails only if the address is known to be elsewhere, and either the cloud refuses, or the former node of
 //    a planned move can go on.
+// 3. A node that has started an address and has had no answer of the API since then reports an obstacle, so that the group leaves for a node that can, if there is one.
 import {
   type AddressSpec,
   errorText,
@@ -44,6 +45,8 @@ const CLOUD_LIMITS = {
   moveMs: 45_000,
   /** A failure after this time ends that wait. */
   movePatienceMs: 10_000,
+  /** @limit Addresses: Wait for the cloud after a failover. Then the group leaves for a node whose cloud answers. */
+  deliveryMs: 30_000,
   /** The former node serves so long after the cloud has named another one, because the cloud's routers follow later. */
   lingerMs: 10_000,
   longestDrainMs: 3_600_000,
@@ -60,6 +63,8 @@ const IDLE: OperationResult = { ...STOPPED, idle: true };
 export class CloudAddressAgent implements ResourceAgent {
   readonly supports = { announce: true, handover: true };
   readonly #serving = new Map<string, { readonly delivery: Delivery; isChecked: boolean }>();
+  /** By address that was started without a handover: the time of the start. */
+  readonly #awaitedSinceMs = new Map<string, number>();
   readonly #idle = new Map<string, "prepared" | "released">();
   readonly #fitness: CloudFitness;
 
@@ -80,6 +85,7 @@ export class CloudAddressAgent implements ResourceAgent {
       const delivery = await this.#serve(place);
       // The services of a group that returns have never stopped.
       if (before === "released") return (void delivery.ensure(), RUNNING);
+      if (before === undefined) this.#awaitedSinceMs.set(address, this.init.clock.nowMs());
       const limitMs = before === "prepared" ? moveMs : startMs;
       await waitFor(delivery.ensure(movePatienceMs), { clock: this.init.clock, limitMs, signal });
       signal.throwIfAborted();
@@ -98,7 +104,9 @@ export class CloudAddressAgent implements ResourceAgent {
     return operate(resource, signal, async (place) => {
       const { network, keeper, log } = this.init;
       const { address } = place;
+      const undelivered = this.#whyUndelivered(address);
       this.#stopServing(address);
+      if (undelivered !== undefined) this.#fitness.note(address, undelivered);
       await keeper.stopKeeping(address);
       if (await this.#isThere(place)) {
         await network.addresses.remove(place);
@@ -193,8 +201,8 @@ export class CloudAddressAgent implements ResourceAgent {
 
   async obstacle(resource: ResourceSpec): Promise<string | undefined> {
     const { address } = placeOf(resource) ?? {};
-    if (address === undefined || this.#serving.has(address) || this.#idle.has(address)) return undefined;
-    const reason = this.#fitness.last(address);
+    if (address === undefined || this.#idle.has(address)) return undefined;
+    const reason = this.#serving.has(address) ? this.#whyUndelivered(address) : this.#fitness.last(address);
     return reason && `the cloud would not deliver ${address} here: ${reason}`;
   }
 
@@ -256,7 +264,15 @@ export class CloudAddressAgent implements ResourceAgent {
   /** Returns whether this node was serving. */
   #stopServing(address: string): boolean {
     this.#serving.get(address)?.delivery.end();
+    this.#awaitedSinceMs.delete(address);
     return this.#serving.delete(address);
+  }
+
+  /** Only an API that does not answer counts. Other nodes can test that, but not whether an assignment would succeed, and the group would go round. */
+  #whyUndelivered(address: string): string | undefined {
+    const { state, trouble } = this.#serving.get(address)?.delivery ?? {};
+    const waitedMs = this.init.clock.nowMs() - (this.#awaitedSinceMs.get(address) ?? Infinity);
+    return state === "unknown" && waitedMs >= CLOUD_LIMITS.deliveryMs ? trouble?.reason : undefined;
   }
 
   /** Answers with what is known, and renews that in the background. */

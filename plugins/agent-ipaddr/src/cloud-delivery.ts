@@ -18,7 +18,7 @@ export interface DeliveryInit {
 }
 
 /** The pause after a failure doubles. */
-const RETRY_MS = { least: 1000, most: 15_000, refused: 60_000 } as const;
+const RETRY_MS = { least: 1000, most: 8000, refused: 60_000 } as const;
 
 export class Delivery {
   /** What the cloud has said last. */

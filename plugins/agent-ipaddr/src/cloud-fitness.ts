@@ -8,16 +8,14 @@ const HOLDS_MS = { good: 600_000, bad: 15_000 } as const;
 
 export class CloudFitness {
   readonly #results = new Map<string, { reason: string | undefined; untilMs: number }>();
+  readonly #recovering = new Set<string>();
   readonly #watchers = new Set<() => void>();
 
   constructor(private readonly init: DeliveryInit) {}
 
   /** Why it would not. Asks the cloud now. */
   async test(address: string, signal?: AbortSignal): Promise<string | undefined> {
-    const { cloud, node } = this.init;
-    const limit = timeLimit(TEST_MS, ...(signal === undefined ? [] : [signal]));
-    const asked = cloud.test?.(address, node(), limit) ?? cloud.holderOf(address, node(), limit);
-    const reason = await asked.then(() => undefined, errorText);
+    const reason = await this.#ask(address, signal);
     if (signal?.aborted !== true) this.note(address, reason);
     return reason;
   }
@@ -26,6 +24,7 @@ export class CloudFitness {
     const untilMs = this.init.clock.nowMs() + HOLDS_MS[reason === undefined ? "good" : "bad"];
     const isNews = reason !== this.#results.get(address)?.reason;
     this.#results.set(address, { reason, untilMs });
+    this.#recovering.delete(address);
     if (isNews) for (const changed of this.#watchers) changed();
   }
 
@@ -47,7 +46,22 @@ export class CloudFitness {
     const { reason, untilMs = -Infinity } = this.#results.get(address) ?? {};
     if (this.init.clock.nowMs() < untilMs) return reason;
     this.#results.set(address, { reason, untilMs: this.init.clock.nowMs() + HOLDS_MS.good });
-    void this.test(address);
+    void this.#renew(address, reason);
     return reason;
+  }
+
+  /** When an API comes back, the serving node must find that out first, or its group would leave. So it takes two successes to end an obstacle. */
+  async #renew(address: string, before: string | undefined): Promise<void> {
+    const reason = await this.#ask(address);
+    const isFirstSuccess = reason === undefined && before !== undefined && !this.#recovering.has(address);
+    this.note(address, isFirstSuccess ? before : reason);
+    if (isFirstSuccess) this.#recovering.add(address);
+  }
+
+  #ask(address: string, signal?: AbortSignal): Promise<string | undefined> {
+    const { cloud, node } = this.init;
+    const limit = timeLimit(TEST_MS, ...(signal === undefined ? [] : [signal]));
+    const asked = cloud.test?.(address, node(), limit) ?? cloud.holderOf(address, node(), limit);
+    return asked.then(() => undefined, errorText);
   }
 }

@@ -96,11 +96,10 @@ describeInLab("a cluster in a cloud", () => {
       const attempts = await form(FLOATING_IP);
       cloud.health = health;
       const move = await lab.run("alpha", "move", "web", "bravo");
-      expect(move).toMatchObject({ code: 124, stderr: expect.stringMatching(/HTTP 503|no answer/) });
+      expect(move).toMatchObject({ code: 1, stderr: expect.stringMatching(/HTTP 503|no answer/) });
       await lab.systole("alpha", "restart-daemon");
       await pause(10_000);
       expect(lostAmong(attempts)).toEqual([]);
-      await lab.systole("alpha", "clear", "web");
       await lab.systole("bravo", "stop", "--yes");
       await lab.systole("alpha", "stop", "--yes");
       await lab.start(["alpha", "bravo"]);
@@ -113,6 +112,27 @@ describeInLab("a cluster in a cloud", () => {
       await answeredBy(attempts, "bravo");
     },
   );
+
+  it("leaves a node that has taken over and cannot reach the API", async () => {
+    const { lab, cloud, form, answeredBy } = await machinesIn(hetznerIn, ["alpha", "bravo", "charlie"]);
+    const attempts = await form(FLOATING_IP);
+    await lab.systole("alpha", "node", "standby", "charlie");
+    cloud.cutOff = "bravo";
+    await lab.power.switchOff("alpha");
+    await lab.until("bravo to doubt", async () =>
+      (await problemsOf(lab, "bravo")).includes(`where it delivers ${FLOATING_IP}`),
+    );
+    await lab.systole("charlie", "node", "online", "charlie");
+    await answeredBy(attempts, "charlie");
+  });
+
+  it("is not made if the cloud accepts the assignment and then fails", async () => {
+    const { lab, provider, init } = await machinesIn(hetznerIn);
+    provider.mock.state.failures = 1000;
+    await expect(formCluster(lab, { init: init(FLOATING_IP) })).rejects.toThrow(
+      /does not deliver.*action_failed/s,
+    );
+  });
 
   it("loses nothing when the API fails in the middle of a move", async () => {
     const { lab, cloud, provider, form, answeredBy, lostAmong } = await machinesIn(hetznerIn);

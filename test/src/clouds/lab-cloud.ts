@@ -28,6 +28,8 @@ export interface Provider {
 export class LabCloud {
   /** `flaky`: slow, and every third call is turned away. */
   health: "good" | "flaky" | "down" | "silent" = "good";
+  /** The node whose calls of the API are turned away. */
+  cutOff: string | undefined;
   /** Calls of the API, and of the metadata service. */
   readonly calls = { api: 0, metadata: 0 };
   /** Each change of a route. */
@@ -44,10 +46,12 @@ export class LabCloud {
       "-c",
       "cd /proc/sys/net/ipv4; echo 1 > ip_forward; echo 0 | tee conf/*/send_redirects conf/*/rp_filter",
     ]);
-    await this.listen(PORTS.api, async (request) => {
+    const nodeAt = (from: string): string =>
+      lab.nodes.find(({ address }) => from.endsWith(address))?.name ?? "";
+    await this.listen(PORTS.api, async (request, from) => {
       const call = (this.calls.api += 1);
       if (this.health === "silent") return new Promise(() => undefined);
-      if (this.health === "down") return provider.refusal(503);
+      if (this.health === "down" || nodeAt(from) === this.cutOff) return provider.refusal(503);
       if (this.health === "flaky") await pause(200);
       return this.health === "flaky" && call % 3 === 0
         ? provider.refusal(call % 2 === 0 ? 429 : 503)
@@ -55,10 +59,7 @@ export class LabCloud {
     });
     await this.listen(PORTS.metadata, async (request, from) => {
       this.calls.metadata += 1;
-      const answer = await provider.metadata(
-        request,
-        lab.nodes.find(({ address }) => from.endsWith(address))?.name ?? "",
-      );
+      const answer = await provider.metadata(request, nodeAt(from));
       return new Response(answer, { status: answer === undefined ? 404 : 200 });
     });
   }

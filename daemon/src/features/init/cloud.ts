@@ -3,8 +3,9 @@ import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
-import { errorText, timeLimit } from "@systole/core/ports";
+import { type Cloud, errorText, timeLimit } from "@systole/core/ports";
 import { parse } from "yaml";
+import { pause } from "../../kit/until-interrupted.js";
 import { inline } from "../../kit/yaml-text.js";
 import { builtInCloud } from "../../node/plugins/lone-providers.js";
 
@@ -27,9 +28,13 @@ export interface CloudAnswer {
   readonly secrets: Readonly<Record<string, string>>;
   readonly notes: readonly string[];
   readonly fences: boolean;
+  /** Waits until the cloud delivers the addresses to this machine. Resolves to one that it does not. */
+  readonly undelivered: (addresses: readonly string[], signal: AbortSignal) => Promise<string | undefined>;
 }
 
 const ASK_MS = 60_000;
+const DELIVERY_MS = 30_000;
+const LOOK_EVERY_MS = 2000;
 
 /** Throws unless the cloud would deliver every address to this machine. Changes nothing. */
 export async function examineCloud(
@@ -67,7 +72,22 @@ export async function examineCloud(
       Object.entries(secrets).map(([key, value]) => [`${name}.${key}`, `${value}\n`]),
     ),
     notes,
+    undelivered: (wanted, stop) => undeliveredAmong(wanted, proposed, node, timeLimit(DELIVERY_MS, stop)),
   };
+}
+
+async function undeliveredAmong(
+  addresses: readonly string[],
+  cloud: Cloud,
+  node: string,
+  limit: AbortSignal,
+): Promise<string | undefined> {
+  for (const address of addresses.map((one) => one.replace(/\/.*/, "")))
+    while ((await cloud.holderOf(address, node, limit).catch(() => undefined)) !== node) {
+      if (limit.aborted) return address;
+      await pause(LOOK_EVERY_MS, limit);
+    }
+  return undefined;
 }
 
 /** The entry under `plugins`, and the keys of the top level. */

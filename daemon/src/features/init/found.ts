@@ -70,6 +70,7 @@ export function found(answers: Answers, options: FoundOptions, terminal: Termina
           ],
         };
       await serve(node, answers.proposals.length > 0 ? await managedIn(model) : [], model, options, signal);
+      await expectDelivered(node, answers, signal);
       const serves = `${name} serves ${[...answers.addresses, ...answers.standbyAddresses, ...answers.services].join(", ")}.`;
       const isReplicated = answers.proposals.some((one) => one.isReplicated);
       const promise = isReplicated ? failoverSentence(model, false) : quorumSentence(model);
@@ -120,6 +121,19 @@ async function serve(
   do status = await node.statusWhen((now) => isServing(now) || hasFailed(now), SERVE_MS);
   while (!hasFailed(status) && status.operations?.some(({ action }) => action === "start") === true);
   expectServing(status);
+}
+
+/** An address in a cloud counts as started while its node still asks for it. */
+async function expectDelivered(
+  node: NewNode,
+  { cloud, addresses }: Answers,
+  signal: AbortSignal,
+): Promise<void> {
+  const address = await cloud?.undelivered(addresses, signal);
+  if (address === undefined) return;
+  const { groups } = await node.statusWhen(() => true, SERVE_MS);
+  const doubted = groups.flatMap(({ resources }) => resources).find(({ inDoubt }) => inDoubt === true);
+  throw new Error(doubted?.reason ?? `the cloud does not deliver ${address} to this machine`);
 }
 
 interface Wanted {

@@ -1,11 +1,13 @@
 // Runs the sources of problems, each in a loop of its own, and passes their findings to the status and to placement.
 import { typed } from "@systole/core/events";
-import { errorText, timeLimit, waitFor } from "@systole/core/ports";
+import { errorText, type OperatorRequest, timeLimit, waitFor } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
+import { livingPeers } from "../../node/peers/living-peers.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { bans } from "./bans.js";
 import { certificates } from "./certificates.js";
+import { cloudAddresses, movesInCloud, testCloudAddresses } from "./cloud-addresses.js";
 import { directories } from "./directories.js";
 import { fenceDevices } from "./fence-devices.js";
 import { interfaces } from "./interfaces.js";
@@ -24,31 +26,42 @@ const AFTER_FAILURE_MS = 10_000;
 
 /** How long a request waits for new examinations, and then for their results to reach this node. */
 const RENEW_MS = 5000;
-const REPORTED_MS = 1000;
+const CLOUD_MS = 12_000;
+const REPORTED_MS = 3000;
+const LOOK_EVERY_MS = 50;
 /** How long a daemon that stops waits for examinations under way. */
 const STOP_MS = 2000;
 
 const running = new WeakMap<DaemonContext["handle"], Readiness>();
 
-/** Answers whether an obstacle has gone. */
+/** Answers whether an obstacle has come or gone. */
 export const readinessService: Service = {
   input: v.unknown(),
   forReaders: () => false,
-  answer: (_, { handle }) => running.get(handle)?.renew() ?? false,
+  async answer(_, context) {
+    const renewed = running.get(context.handle)?.renew();
+    return (await Promise.all([renewed, testCloudAddresses(context, timeLimit(CLOUD_MS))])).includes(true);
+  },
 };
 
-/** A request that follows a repair must not be refused for what was found before. */
-async function renewObstacles({ handle, call }: DaemonContext): Promise<void> {
+/** A request that follows a repair must not be refused for what was found before. Nor may it stop a service for a node that its cloud would not serve. */
+async function renewObstacles(
+  { handle, model, call }: DaemonContext,
+  request: OperatorRequest,
+): Promise<void> {
   const known = (): readonly string[] =>
     handle.status().policy.groups.flatMap(({ obstacles = [] }) => obstacles.map(({ node }) => node));
   const before = known();
-  const answers = await Promise.all(
-    [...new Set(before)].map((node) => call(node, "readiness", null, { timeoutMs: RENEW_MS })),
-  );
-  if (!answers.some((answer) => answer.ok && answer.value === true)) return;
+  const [nodes, timeoutMs] = movesInCloud(request, model())
+    ? [[model().self, ...livingPeers(handle.status())], CLOUD_MS]
+    : [[...new Set(before)], RENEW_MS];
+  const answers = await Promise.all(nodes.map((node) => call(node, "readiness", null, { timeoutMs })));
+  const changed = answers.flatMap((answer) => (answer.ok && answer.value === true ? answer.node : []));
+  const countIn = (list: readonly string[], node: string): number =>
+    list.filter((one) => one === node).length;
   const limit = timeLimit(REPORTED_MS);
-  do await pause(REPORTED_MS / 20, limit);
-  while (known().length >= before.length && !limit.aborted);
+  while (!limit.aborted && changed.some((node) => countIn(known(), node) === countIn(before, node)))
+    await pause(LOOK_EVERY_MS, limit);
 }
 
 export function startReadiness(context: DaemonContext): DaemonTask {
@@ -56,6 +69,7 @@ export function startReadiness(context: DaemonContext): DaemonTask {
     stoppedServices,
     directories,
     interfaces,
+    cloudAddresses,
     fenceDevices,
     certificates,
     bans,
@@ -64,7 +78,7 @@ export function startReadiness(context: DaemonContext): DaemonTask {
   };
   const readiness = new Readiness(context);
   running.set(context.handle, readiness);
-  context.handle.beforeMoves.add(() => renewObstacles(context));
+  context.handle.beforeMoves.add((request) => renewObstacles(context, request));
   for (const [name, create] of Object.entries(sources)) readiness.add(name, create(context));
   return readiness;
 }

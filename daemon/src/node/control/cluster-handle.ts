@@ -40,8 +40,8 @@ export interface ClusterHandle {
   readonly spans: SpanRecorder;
   /** Each of these adds to the alerts of the status, on every node. They are asked for each status, so they only read memory, and do not call `status`. */
   readonly problemSources: Set<(status: ClusterStatus) => readonly Alert[]>;
-  /** While a node has an obstacle, a request that may move a group waits for each of these. They never reject. */
-  readonly beforeMoves: Set<() => Promise<void>>;
+  /** A request that may move a group waits for each of these. They never reject. */
+  readonly beforeMoves: Set<(request: OperatorRequest) => Promise<void>>;
   /** As `Cluster.setObstacles`. */
   setObstacles(reasons: ReadonlyMap<string, string>): void;
   /** Updates `disks` and `quorums` of the status. Never rejects. */
