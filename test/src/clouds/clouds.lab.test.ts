@@ -126,6 +126,17 @@ describeInLab("a cluster in a cloud", () => {
     await answeredBy(attempts, "charlie");
   });
 
+  it("does not copy a token that the cloud refuses", async () => {
+    const { lab, form } = await machinesIn(hetznerIn);
+    await form(FLOATING_IP);
+    await lab.node("alpha").host.must(["sh", "-c", "echo typo > /etc/ha.d/hetzner.token"]);
+    expect(await lab.run("alpha", "apply")).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("401"),
+    });
+    expect(await lab.node("bravo").host.must(["cat", "/etc/ha.d/hetzner.token"])).not.toContain("typo");
+  });
+
   it("is not made if the cloud accepts the assignment and then fails", async () => {
     const { lab, provider, init } = await machinesIn(hetznerIn);
     provider.mock.state.failures = 1000;

@@ -70,6 +70,11 @@ function whyNotPromoted(
   if (group.promotable === undefined || promoted.includes(node)) return undefined;
   const { barred } = promotionScoreOf(group, node, situation);
   if (barred !== undefined) return barred.text;
+  const obstacle = situation.colocations
+    .filter((one) => one.kind === "together" && isMust(one) && one.names[0] === group.name)
+    .flatMap(({ names: [, follower] }) => situation.obstaclesOf(follower))
+    .find((one) => one.node === node);
+  if (obstacle !== undefined) return `what runs with it cannot be served there: ${obstacle.reason}`;
   const score =
     situation.state.promotion.find((one) => one.group === group.name && one.node === node)?.score ?? -1;
   return score < 0
