@@ -100,8 +100,8 @@ describeInLab("a cluster in a cloud", () => {
       await lab.systole("alpha", "restart-daemon");
       await pause(10_000);
       expect(lostAmong(attempts)).toEqual([]);
-      await lab.systole("bravo", "stop", "--yes");
-      await lab.systole("alpha", "stop", "--yes");
+      await lab.node("bravo").stop();
+      await lab.node("alpha").stop();
       await lab.start(["alpha", "bravo"]);
       await answeredBy(attempts, "alpha");
       await lab.power.switchOff("alpha");
