@@ -227,7 +227,7 @@ function handleOf(
     problemSources,
     beforeMoves,
     setObstacles: (reasons) => cluster.setObstacles(reasons),
-    look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look()),
+    look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look(options?.anew)),
     request: async (request) => {
       if (request.kind === "stop") companions.leaving();
       if (MOVES.includes(request.kind))

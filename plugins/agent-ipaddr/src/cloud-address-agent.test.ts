@@ -99,6 +99,7 @@ describe("an address in a cloud", () => {
   });
 
   it("ends its obstacle on the serving node before any other, whenever the API comes back", async () => {
+    const ofSpare = new Set();
     for (let downMs = 31_000; downMs < 50_000; downMs += 2000) {
       const [serving, spare] = [await node(), await node()];
       serving.api.reads = spare.api.reads = "unavailable";
@@ -106,10 +107,11 @@ describe("an address in a cloud", () => {
       for (let ms = 0; ms < downMs || (await serving.agent.obstacle(RESOURCE, signal)); ms += 1000) {
         if (ms >= downMs) serving.api.reads = spare.api.reads = undefined;
         const obstacle = await spare.agent.obstacle(RESOURCE, signal);
-        if (ms >= downMs) expect(obstacle).toBeDefined();
+        if (ms >= downMs) ofSpare.add(obstacle);
         await Promise.all([serving.pass(1000), spare.pass(1000)]);
       }
     }
+    expect([...ofSpare]).toEqual([expect.stringContaining("no reading")]);
   });
 
   it("does not start if the cloud refuses to take it from another machine", async () => {

@@ -124,6 +124,7 @@ describeInLab("a cluster in a cloud", () => {
     );
     await lab.systole("charlie", "node", "online", "charlie");
     await answeredBy(attempts, "charlie");
+    expect(await problemsOf(lab, "charlie")).toContain("bravo cannot serve web");
   });
 
   it("does not copy a token that the cloud refuses", async () => {

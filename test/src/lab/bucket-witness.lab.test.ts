@@ -137,15 +137,16 @@ describeInLab("a bucket as the witness", () => {
     await untilQuiet();
   });
 
-  it("gets another key with `apply`, and the status names a wrong one", LONG, async () => {
+  it("gets another key with `apply`, which refuses a wrong one", LONG, async () => {
     const apply = (key: string) =>
       lab
         .node("alpha")
         .shell(`echo '${key}' > /etc/ha.d/witness.key`)
         .then(() => lab.systole("alpha", "apply"));
-    await apply("NODE:wrong");
+    await expect(apply("NODE:wrong")).rejects.toThrow("the secret does not belong");
+    expect(lab.node("bravo").read("/etc/ha.d/witness.key")).not.toContain("wrong");
     await expect
-      .poll(async () => JSON.stringify(await alertsOf("bravo")), PATIENTLY)
+      .poll(async () => JSON.stringify(await alertsOf("alpha")), PATIENTLY)
       .toContain("the secret does not belong");
     await apply(KEYS.write);
     await untilQuiet();

@@ -10,13 +10,16 @@ const ALERT = newAlert("node-problem", [], {
 });
 
 export function revokedSenders({ handle, model }: DaemonContext): Source {
-  let refused = 0;
+  let [refused, hadGrown] = [0, false];
   return {
     everyMs: Math.max(5000, model().timings.deadMs),
     async examine() {
       const before = refused;
       refused = handle.status().counters.framesRefused["revoked-key"] ?? 0;
-      return { alerts: refused > before ? [ALERT] : [] };
+      // The last frames of a member may be under way when its key is revoked.
+      const goesOn = hadGrown && refused > before;
+      hadGrown = refused > before;
+      return { alerts: goesOn ? [ALERT] : [] };
     },
   };
 }

@@ -44,8 +44,8 @@ export interface ClusterHandle {
   readonly beforeMoves: Set<(request: OperatorRequest) => Promise<void>>;
   /** As `Cluster.setObstacles`. */
   setObstacles(reasons: ReadonlyMap<string, string>): void;
-  /** Updates `disks` and `quorums` of the status. Never rejects. */
-  look(options?: { readonly onlyDisks: boolean }): Promise<void>;
+  /** Updates `disks` and `quorums` of the status. `anew`: a recent result does not count. Never rejects. */
+  look(options?: { readonly onlyDisks?: boolean; readonly anew?: boolean }): Promise<void>;
   /**
    * Resolves when the request is done or refused. When `signal` aborts, the caller has stopped waiting: resolve at once; the
    * operation may continue. After a `stop` was accepted, `done` resolves.

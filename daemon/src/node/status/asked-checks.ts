@@ -23,8 +23,9 @@ export class AskedChecks {
   constructor(private readonly init: AskedChecksInit) {}
 
   /** Resolves when `disks` and `quorums` are no older than `CHECK_AGAIN_MS`. Never rejects. */
-  async look(): Promise<void> {
-    if (this.init.clock.nowMs() >= this.nextAtMs)
+  async look(anew = false): Promise<void> {
+    if (anew) await this.looking;
+    if (anew || this.init.clock.nowMs() >= this.nextAtMs)
       this.looking ??= this.lookNow().finally(() => (this.looking = undefined));
     await this.looking;
   }

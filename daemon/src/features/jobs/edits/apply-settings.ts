@@ -127,7 +127,7 @@ async function copyFiles(
   const { node } = status;
   const paths = secretFilesIn(file.text);
   if (paths.length === 0) return [];
-  const tried = checked(await askNode(runDir, node, "settings", { ask: "try-token" }, PLAN_MS), v.string());
+  const tried = checked(await askNode(runDir, node, "settings", { ask: "try" }, PLAN_MS), v.string());
   if (tried.ok) throw new StepFailure(tried.value);
   const remembered = checked(
     await askNode(runDir, node, "settings", { ask: "remember", paths }),

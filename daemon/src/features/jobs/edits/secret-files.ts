@@ -6,7 +6,6 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { dirname, relative, resolve } from "node:path";
-import { specOf } from "@systole/core";
 import { replaceFile } from "@systole/core/files";
 import { FileStore } from "@systole/core/node";
 import { Mutex, timeLimit } from "@systole/core/ports";
@@ -31,7 +30,6 @@ export const Fetched = v.object({ written: Texts, kept: Texts });
 const Applied = v.record(v.string(), Texts);
 const Sent = v.object({ content: v.string(), digests: Texts });
 const MAX_DIGESTS = 20;
-const TRY_MS = 8000;
 
 const changes = new Mutex();
 
@@ -86,21 +84,12 @@ export function rememberFiles(
   });
 }
 
-/** The plugin of a cloud reads its token at each call, so an edit can be tried here before it takes the API from all nodes. Null: nothing is wrong. */
-export async function whyTokenFails(context: DaemonContext): Promise<string | null> {
-  const model = context.model();
-  const paths = model.plugins.flatMap((one) => (one.use.startsWith("cloud-") ? filesNamedIn(one) : []));
-  const address = model.groups.flatMap(({ resources }) => resources).find(({ agent }) => agent === "ipaddr");
-  const spec = address && specOf(model, address.name);
-  for (const path of paths) {
-    const place = placeOf(path, context) ?? "";
-    const content = await contentOf(place);
-    const last = await withApplied(context, async (applied) => applied[place]?.at(-1));
-    if (spec === undefined || content === undefined || last === digestOf(content)) continue;
-    const [remark] = (await context.handle.agent?.("ipaddr").remarks?.(spec, timeLimit(TRY_MS))) ?? [];
-    if (remark !== undefined) return `with the new ${path}, ${remark}; correct the file`;
-  }
-  return null;
+/** Whether the file has another content than when it was last applied. */
+export async function isEdited(path: string, context: DaemonContext): Promise<boolean> {
+  const place = placeOf(path, context) ?? "";
+  const content = await contentOf(place);
+  const last = await withApplied(context, async (applied) => applied[place]?.at(-1));
+  return content !== undefined && last !== undefined && last !== digestOf(content);
 }
 
 /** An edit that was not applied stays here. */

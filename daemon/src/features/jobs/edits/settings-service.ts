@@ -12,8 +12,8 @@ const Question = v.variant("ask", [
   v.object({ ask: v.literal("compare"), known: Texts }),
   /** The change is in force in the cluster. */
   v.object({ ask: v.literal("log"), change: v.omit(LoggedChange, ["atMs"]) }),
-  /** Answered with why an edited token of a cloud does not work, or with null. */
-  v.object({ ask: v.literal("try-token") }),
+  /** Answered with why an edited secret file does not work, or with null. */
+  v.object({ ask: v.literal("try") }),
   /** The files are being applied. Answered with the paths of those that have changed. */
   v.object({ ask: v.literal("remember"), paths: Texts }),
   /** Gets the files from that node. Answered with `Fetched`. */
@@ -56,8 +56,8 @@ export const settingsService: Service<SettingsQuestion> = {
       }
       case "log":
         return logChanges(directories.state, [question.change]).then(() => null);
-      case "try-token":
-        return (await import("./secret-files.js")).whyTokenFails(context);
+      case "try":
+        return (await import("./try-secrets.js")).whySecretFails(context);
       case "remember":
         return (await import("./secret-files.js")).rememberFiles(question.paths, context);
       case "fetch":

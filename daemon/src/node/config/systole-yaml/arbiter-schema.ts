@@ -4,6 +4,7 @@ import { described, mapping, optional, text } from "./schema-parts.js";
 
 export const ARBITER_NAME = /^[a-z0-9](?:[a-z0-9.-]{0,61}[a-z0-9])?$/;
 
+const URL_FORM = "write a URL that begins with https://";
 const AS_ADDED = "leave it as `systole arbiter add` has written it";
 
 export const Arbiter = mapping({
@@ -12,7 +13,7 @@ export const Arbiter = mapping({
     "Its name in the status.",
   ),
   url: described(
-    v.pipe(text("write a URL that begins with https://", /^https?:\/\/.+/), v.url("write a URL")),
+    v.config(v.pipe(text(URL_FORM, /^https?:\/\/.+/), v.url(URL_FORM)), { abortPipeEarly: true }),
     "URL of the function.",
   ),
   key: described(

@@ -1,0 +1,37 @@
+// The token of a cloud and the key of a bucket are read anew while the daemon runs. So an edit can be tried on one node, before it takes the addresses or
+// the third vote from all of them.
+import { type PluginUse, specOf } from "@systole/core";
+import { timeLimit } from "@systole/core/ports";
+import { filesNamedIn } from "../../../node/config/named-files.js";
+import type { DaemonContext } from "../../../node/peers/service.js";
+import { isEdited } from "./secret-files.js";
+
+const TRY_MS = 15_000;
+
+/** Null: no edited file fails. */
+export async function whySecretFails(context: DaemonContext): Promise<string | null> {
+  for (const plugin of context.model().plugins) {
+    const whyFails = trialOf(plugin);
+    for (const path of whyFails === undefined ? [] : filesNamedIn(plugin)) {
+      const why = (await isEdited(path, context)) ? await whyFails?.(context) : undefined;
+      if (why !== undefined) return `with the new ${path}, ${why}; correct the file`;
+    }
+  }
+  return null;
+}
+
+function trialOf(plugin: PluginUse): typeof whyCloudFails | undefined {
+  if (plugin.use.startsWith("cloud-")) return whyCloudFails;
+  return JSON.stringify(plugin).includes('"url":"s3://') ? whyQuorumFails : undefined;
+}
+
+async function whyCloudFails({ model, handle }: DaemonContext): Promise<string | undefined> {
+  const resources = model().groups.flatMap((group) => group.resources);
+  const spec = specOf(model(), resources.find(({ agent }) => agent === "ipaddr")?.name ?? "");
+  return spec && (await handle.agent?.("ipaddr").remarks?.(spec, timeLimit(TRY_MS)))?.[0];
+}
+
+async function whyQuorumFails({ handle }: DaemonContext): Promise<string | undefined> {
+  await handle.look({ anew: true });
+  return handle.status().quorums?.find(({ answers }) => !answers)?.reason;
+}
