@@ -168,7 +168,7 @@ function elementOf(xml: string, name: string): string | undefined {
   return [...xml.matchAll(/<(\w{1,20})>([ -;=-~]{1,200})<\//g)].find(([, tag]) => tag === name)?.[2];
 }
 
-/** `fetch` hides what has failed in the cause of its error. */
+/** An error of `fetch` has the reason in its `cause`. */
 function causeOf(error: unknown): string {
   const text = errorText(error instanceof Error ? (error.cause ?? error) : error);
   return /self.signed|unable to (verify|get)/.test(text)

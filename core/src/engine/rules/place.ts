@@ -74,7 +74,8 @@ function whyNotPromoted(
     .filter((one) => one.kind === "together" && isMust(one) && one.names[0] === group.name)
     .flatMap(({ names: [, follower] }) => situation.obstaclesOf(follower))
     .find((one) => one.node === node);
-  if (obstacle !== undefined) return `what runs with it cannot be served there: ${obstacle.reason}`;
+  if (obstacle !== undefined)
+    return `that node cannot serve a group that runs with the promoted copy: ${obstacle.reason}`;
   const score =
     situation.state.promotion.find((one) => one.group === group.name && one.node === node)?.score ?? -1;
   return score < 0

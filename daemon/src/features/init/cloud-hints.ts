@@ -1,4 +1,4 @@
-// Tells an operator who has not given --cloud that this machine is in one. It only reads what the firmware says (DMI).
+// The warning of `init` on a machine in a cloud, when --cloud is missing. It only reads the firmware's data (DMI).
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { orUndefined } from "../../kit/or-undefined.js";

@@ -157,7 +157,7 @@ async function add(
 
 /**
  * Waits until the witness votes on the record and each replicated service relies on that, because the operator's next step may be to switch a machine off.
- * Resolves to what is still missing after a time.
+ * After `VOTING_MS` it gives up, and resolves to a sentence about what is missing.
  */
 async function untilVoting(runDir: string, nodeCount: number): Promise<string | undefined> {
   const endMs = performance.now() + VOTING_MS;
