@@ -230,8 +230,10 @@ function handleOf(
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look(options?.anew)),
     request: async (request) => {
       if (request.kind === "stop") companions.leaving();
-      if (MOVES.includes(request.kind))
-        await Promise.all([...beforeMoves].map((prepare) => prepare(request)));
+      if (MOVES.includes(request.kind)) {
+        const hasObstacles = cluster.view().groups.some(({ obstacles }) => obstacles !== undefined);
+        await Promise.all([...beforeMoves].map((prepare) => prepare(request, hasObstacles)));
+      }
       return cluster.request(request);
     },
     fencing: cluster.fencing,

@@ -28,7 +28,7 @@ export function cloudAddresses(context: DaemonContext): Source {
       const now = new Map(status.policy.groups.map(({ key, owner }) => [key, `${owner} ${peers}`]));
       const changed = [...now].flatMap(([key, state]) => ((seen ?? now).get(key) === state ? [] : key));
       seen = now;
-      await testCloudAddresses(context, signal, changed);
+      if (changed.length > 0) await testCloudAddresses(context, signal, changed);
       return {};
     },
   };

@@ -48,11 +48,15 @@ export const readinessService: Service = {
 async function renewObstacles(
   { handle, model, call }: DaemonContext,
   request: OperatorRequest,
+  hasObstacles: boolean,
 ): Promise<void> {
+  const asksCloud = movesInCloud(request, model());
+  // A status takes long with hundreds of addresses.
+  if (!hasObstacles && !asksCloud) return;
   const known = (): readonly string[] =>
     handle.status().policy.groups.flatMap(({ obstacles = [] }) => obstacles.map(({ node }) => node));
   const before = known();
-  const [nodes, timeoutMs] = movesInCloud(request, model())
+  const [nodes, timeoutMs] = asksCloud
     ? [[model().self, ...livingPeers(handle.status())], CLOUD_MS]
     : [[...new Set(before)], RENEW_MS];
   const answers = await Promise.all(nodes.map((node) => call(node, "readiness", null, { timeoutMs })));
@@ -78,7 +82,7 @@ export function startReadiness(context: DaemonContext): DaemonTask {
   };
   const readiness = new Readiness(context);
   running.set(context.handle, readiness);
-  context.handle.beforeMoves.add((request) => renewObstacles(context, request));
+  context.handle.beforeMoves.add((request, hasObstacles) => renewObstacles(context, request, hasObstacles));
   for (const [name, create] of Object.entries(sources)) readiness.add(name, create(context));
   return readiness;
 }

@@ -41,7 +41,7 @@ export interface ClusterHandle {
   /** Each of these adds to the alerts of the status, on every node. They are asked for each status, so they only read memory, and do not call `status`. */
   readonly problemSources: Set<(status: ClusterStatus) => readonly Alert[]>;
   /** A request that may move a group waits for each of these. They never reject. */
-  readonly beforeMoves: Set<(request: OperatorRequest) => Promise<void>>;
+  readonly beforeMoves: Set<(request: OperatorRequest, hasObstacles: boolean) => Promise<void>>;
   /** As `Cluster.setObstacles`. */
   setObstacles(reasons: ReadonlyMap<string, string>): void;
   /** Updates `disks` and `quorums` of the status. `anew`: a recent result does not count. Never rejects. */
