@@ -41,6 +41,8 @@ export interface Scene {
   readonly view?: Partial<Omit<ReplicationView, "primary">>;
   readonly hasPrimary?: boolean;
   readonly record?: Partial<ClusterRecord>;
+  /** The nodes that cannot serve the address. */
+  readonly obstructed?: readonly string[];
   /** For how long it has been so. */
   readonly forMs?: number;
 }
@@ -51,6 +53,7 @@ export function replicatedStatus({
   view,
   hasPrimary = true,
   record,
+  obstructed = [],
   forMs = 0,
 }: Scene = {}): ClusterStatus {
   const base = sampleStatus();
@@ -73,7 +76,7 @@ export function replicatedStatus({
     policy: {
       stable: true,
       why: "every group is where it should be",
-      groups: groupsOf(seen),
+      groups: groupsOf(seen, obstructed),
       coordinator: "alpha",
       record: { ...RECORD, ...record } as ClusterRecord,
       attributes: {
@@ -90,7 +93,7 @@ export function replicatedStatus({
   return watch.addedTo(status, REPLICATED_MODEL);
 }
 
-function groupsOf({ primary, copies }: ReplicationView): readonly GroupView[] {
+function groupsOf({ primary, copies }: ReplicationView, obstructed: readonly string[]): readonly GroupView[] {
   const group = (key: string, home: string, runs: boolean, name: string, agent: string): GroupView => {
     const state = runs ? "started" : "stopped";
     return {
@@ -110,6 +113,9 @@ function groupsOf({ primary, copies }: ReplicationView): readonly GroupView[] {
       promotable: true,
       ...(node === "alpha" ? { role: "promoted" } : { unfitToPromote: true }),
     })),
-    group("web", "alpha", primary !== undefined, "192.0.2.10", "ipaddr"),
+    {
+      ...group("web", "alpha", primary !== undefined, "192.0.2.10", "ipaddr"),
+      ...(obstructed.length > 0 && { obstacles: obstructed.map((node) => ({ node, reason: "no link" })) }),
+    },
   ];
 }

@@ -97,6 +97,7 @@ describeInLab("a cluster in a cloud", () => {
       cloud.health = health;
       const move = await lab.run("alpha", "move", "web", "bravo");
       expect(move).toMatchObject({ code: 1, stderr: expect.stringMatching(/HTTP 503|no answer/) });
+      expect((await lab.run("alpha", "node", "standby")).code).toBe(1);
       await lab.systole("alpha", "restart-daemon");
       await pause(10_000);
       expect(lostAmong(attempts)).toEqual([]);
@@ -112,6 +113,13 @@ describeInLab("a cluster in a cloud", () => {
       await answeredBy(attempts, "bravo");
     },
   );
+
+  it("warns of a stop while the API is down", async () => {
+    const { lab, cloud, form } = await machinesIn(hetznerIn);
+    await form(FLOATING_IP);
+    cloud.health = "down";
+    expect((await lab.run("alpha", "stop")).stderr).toMatch(/no other node can serve web.*HTTP 503/s);
+  });
 
   it("leaves a node that has taken over and cannot reach the API", async () => {
     const { lab, cloud, form, answeredBy } = await machinesIn(hetznerIn, ["alpha", "bravo", "charlie"]);

@@ -89,6 +89,23 @@ describe.each(Object.entries(POLICIES))("an obstacle with policy %s", (_, boot) 
     expect(settlesOn(cluster)).toBe("charlie");
   });
 
+  it.each([
+    { kind: "mode", node: "alpha", mode: "standby" },
+    { kind: "wish", wish: { kind: "ban", group: "web", node: "alpha" } },
+  ] as const)("on all other nodes refuses a $kind that would end the service", (change) => {
+    const cluster = boot(true);
+    const answer = (holder: string) => {
+      cluster.run(200);
+      const id = cluster.ask("bravo", { kind: "record", change });
+      expect(settlesOn(cluster)).toBe(holder);
+      return cluster.answers.get(id);
+    };
+    for (const name of ["bravo", "charlie"]) obstruct(cluster, name);
+    expect(answer("alpha")).toMatchObject({ ok: false, reason: expect.stringContaining("eth0 has no link") });
+    obstruct(cluster, "charlie", false);
+    expect(answer("charlie")).toMatchObject({ ok: true });
+  });
+
   it("is passed over when the serving node is lost, and when an operator names it", () => {
     const cluster = boot(true);
     obstruct(cluster, "bravo");
@@ -134,7 +151,14 @@ it("the primary of a database follows its address to a node that can serve it", 
   obstruct(cluster, "alpha");
   expect(settlesOn(cluster, DEAD_MS)).toBe("bravo");
   expect(NODES.filter((name) => cluster.node(name).promoted.has("db"))).toEqual(["bravo"]);
-  for (const name of ["charlie", "bravo"]) obstruct(cluster, name);
+  obstruct(cluster, "charlie");
+  cluster.run(200);
+  const id = cluster.ask("bravo", {
+    kind: "record",
+    change: { kind: "mode", node: "bravo", mode: "standby" },
+  });
+  expect([settlesOn(cluster, DEAD_MS), cluster.answers.get(id)?.ok]).toEqual(["bravo", false]);
+  obstruct(cluster, "bravo");
   expect(settlesOn(cluster, DEAD_MS)).not.toBe("");
 });
 

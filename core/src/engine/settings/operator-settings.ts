@@ -15,7 +15,7 @@ import { type Answer, PendingRequests } from "../operator-requests.js";
 import { cannotServe, everyNodeBut, firstOnes } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import { place, whyNotPlaced } from "../rules/place.js";
-import { groupNames, type PlacementState } from "../rules/situation.js";
+import { groupNames, type PlacementState, situationOf } from "../rules/situation.js";
 
 interface Wanted {
   readonly change: RecordChange;
@@ -376,11 +376,11 @@ interface Changed {
 
 /** Why the change cannot take effect, as a sentence. Undefined: it can. */
 export function obstacleTo(change: RecordChange, changed: Changed): string | undefined {
-  if (change.kind === "mode" && change.mode === "standby") return whyItStays(changed, { node: change.node });
+  if (change.kind === "mode" && change.mode === "standby") return whyNotLeft(changed, { node: change.node });
   if (change.kind === "disable" && change.on) return whyItStays(changed, { group: change.group });
   if (change.kind !== "wish") return undefined;
   const { kind, group, node } = change.wish;
-  if (kind === "ban") return whyItStays(changed, { group, node });
+  if (kind === "ban") return whyNotLeft(changed, { group, node });
   const { rules, state, record } = changed;
   const standing = state.nodes.find(({ name }) => name === node)?.standing;
   // A node that is joining will be able to take the group soon.
@@ -397,12 +397,44 @@ function isPromotable(group: string, { groups }: PlacementRules): boolean {
   return groups.some(({ name, promotable }) => name === group && promotable !== undefined);
 }
 
+/** An operator may take the last node from a group. But it is refused if only a fault keeps the others from serving, which the operator may not know of. */
+function whyNotLeft(
+  changed: Changed,
+  of: { readonly group?: string; readonly node: string },
+): string | undefined {
+  const { rules, state, record } = changed;
+  const { instances } = place(rules, state);
+  const stays = whyItStays(changed, of, instances);
+  if (stays !== undefined) return stays;
+  const situation = situationOf(rules, state);
+  const isSpare = (node: string): boolean => node !== of.node && record.modes[node] === undefined;
+  const unheard = state.nodes.find(({ name, standing }) => standing === "unreachable" && isSpare(name));
+  const clones = new Set(rules.groups.flatMap(({ name, clone }) => (clone === undefined ? [] : name)));
+  for (const { group, node: next } of instances) {
+    const obstacles = situation.obstaclesOf(group);
+    const isServed =
+      situation.runningOf(group).some(({ node }) => node === of.node) &&
+      !obstacles.some(({ node }) => node === of.node);
+    if (!isServed || clones.has(group) || group !== (of.group ?? group)) continue;
+    const obstacle = obstacles.find(({ node }) => (next === undefined ? isSpare(node) : node === next));
+    if (obstacle !== undefined) return noSuccessor(group, cannotServe(obstacle.node, obstacle.reason).text);
+    if (next === undefined && unheard !== undefined)
+      return noSuccessor(group, `${unheard.name} is alive, and cannot be reached`);
+  }
+  return undefined;
+}
+
+export function noSuccessor(group: string, why: string): string {
+  return `no other node can serve ${group} now: ${why}; to stop it all the same, run \`systole disable ${group}\``;
+}
+
 /** Why the first matching group that is in maintenance cannot move. */
 function whyItStays(
   { rules, state, record }: Changed,
   of: { readonly group?: string; readonly node?: string },
+  instances = place(rules, state).instances,
 ): string | undefined {
-  for (const { group, node, leftAlone, why } of place(rules, state).instances) {
+  for (const { group, node, leftAlone, why } of instances) {
     const isMeant = group === (of.group ?? group) && node === (of.node ?? node);
     if (leftAlone && isMeant && node !== undefined)
       return `${group} stays on ${node}: ${maintenanceOf(group, node, record) ?? why}`;

@@ -4,6 +4,7 @@ import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { askReading } from "../../node/control/control-client.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 import type { Operation } from "../../node/control/protocol.js";
+import { askNode } from "../../node/peers/ask-nodes.js";
 import { replicationBehind, successorsOf } from "../../node/status/replication.js";
 import type { Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
@@ -13,14 +14,16 @@ export type CostOptions = OperateOptions & { readonly yes?: boolean };
 type Removal = Extract<Operation, { readonly command: "stop" | "node-mode" | "ban" | "ban-promotion" }>;
 
 const STATUS_MS = 2000;
+/** The other nodes may have to ask a cloud whether they could take over. */
+const RENEW_MS = 16_000;
 
 /** Stops this node's daemon, puts a node in standby, or bans a group from it. Only a person at a terminal is asked, so scripts go on after the warning. */
 export async function takeOut(request: Removal, options: CostOptions, terminal: Terminal): Promise<number> {
-  // If the daemon does not answer, the operation itself says so.
-  const answer = await askReading(options.runDir, { command: "status" }, { timeoutMs: STATUS_MS }).catch(
-    () => undefined,
-  );
-  const status = answer?.ok === true ? answer.status : undefined;
+  let status = await statusOf(options.runDir);
+  if (status !== undefined && request.command === "stop") {
+    await askNode(options.runDir, status.node, "readiness", "before-stop", RENEW_MS).catch(() => undefined);
+    status = await statusOf(options.runDir);
+  }
   const cost = status && costOf(request, status);
   if (cost !== undefined) {
     terminal.err.write(`warning: ${sanitize(cost)}\n`);
@@ -28,6 +31,13 @@ export async function takeOut(request: Removal, options: CostOptions, terminal: 
     if ((await confirmation(options, false)("Go on?")) !== true) return EXIT_CODES.error;
   }
   return operate(request, options, terminal);
+}
+
+/** If the daemon does not answer, the operation itself says so. */
+async function statusOf(runDirectory: string): Promise<StatusDocument | undefined> {
+  const asked = askReading(runDirectory, { command: "status" }, { timeoutMs: STATUS_MS });
+  const answer = await asked.catch(() => undefined);
+  return answer?.ok === true ? answer.status : undefined;
 }
 
 /** Undefined: nothing worth a question. */
@@ -80,6 +90,23 @@ function costOfNode(action: "stop" | "standby", node: string, status: StatusDocu
   const serving = living.flatMap(({ name }) => (status.record?.modes[name] === "standby" ? [] : name));
   if (!serving.includes(node)) return undefined;
   const [last, spare] = serving.filter((name) => name !== node);
+  const unserved = action === "stop" ? unservedWithout(node, serving, status) : undefined;
+  if (unserved !== undefined) return unserved;
   if (last === undefined) return `${node} is the last node that can serve, so every group stops`;
   return spare === undefined ? `without ${node} no node can take over if ${last} fails` : undefined;
+}
+
+/** The first group that no other node could serve because of an obstacle. The daemon refuses a standby for that, but it cannot refuse to stop. */
+function unservedWithout(
+  node: string,
+  serving: readonly string[],
+  { groups }: StatusDocument,
+): string | undefined {
+  for (const { key, owner, copyOf, obstacles = [] } of groups) {
+    const able = serving.filter((name) => !obstacles.some((one) => one.node === name));
+    const [obstacle] = obstacles;
+    if (obstacle !== undefined && owner === node && copyOf === undefined && able.join() === node)
+      return `no other node can serve ${key} now: ${obstacle.node} cannot serve it: ${obstacle.reason}`;
+  }
+  return undefined;
 }

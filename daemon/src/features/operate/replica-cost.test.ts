@@ -16,6 +16,12 @@ it.each<[Parameters<typeof costOf>[0], Scene, string | undefined]>([
     NONE,
     "no standby can take db over now, so nothing can be written until alpha is back",
   ],
+  [{ command: "stop" }, { obstructed: ["bravo"] }, undefined],
+  [
+    { command: "stop" },
+    { obstructed: ["bravo", "charlie"] },
+    "no other node can serve web now: bravo cannot serve it: no link",
+  ],
   [{ command: "node-mode", mode: "standby", node: "bravo" }, ONE, `${LAST} alpha`],
   [{ command: "node-mode", mode: "standby", node: "charlie" }, ONE, undefined],
   [{ command: "ban", group: "db", node: "bravo" }, ONE, `${LAST} alpha`],

@@ -34,11 +34,13 @@ const STOP_MS = 2000;
 
 const running = new WeakMap<DaemonContext["handle"], Readiness>();
 
-/** Answers whether an obstacle has come or gone. */
+/** Answers whether an obstacle has come or gone. With `"before-stop"`, the peers look as they do before a standby. */
 export const readinessService: Service = {
   input: v.unknown(),
   forReaders: () => false,
-  async answer(_, context) {
+  async answer(input, context) {
+    if (input === "before-stop")
+      return renewObstacles(context, { kind: "standby", set: "all" }, false).then(() => false);
     const renewed = running.get(context.handle)?.renew();
     return (await Promise.all([renewed, testCloudAddresses(context, timeLimit(CLOUD_MS))])).includes(true);
   },

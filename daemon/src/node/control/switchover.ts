@@ -1,6 +1,6 @@
 // What requests of operators mean for the primary of a replicated resource. Placement knows only whether a copy may be promoted, not why.
 import type { OperatorRequest, RecordedWish } from "@systole/core/ports";
-import { replicationBehind, successorsOf, whyUnfit } from "../status/replication.js";
+import { obstacleOn, replicationBehind, successorsOf, whyUnfit } from "../status/replication.js";
 import type { Replication } from "../status/replication-schema.js";
 import type { ClusterStatus } from "../status/status-document.js";
 
@@ -32,7 +32,9 @@ function moved(request: Extract<OperatorRequest, { readonly kind: "move" }>, kno
   const replication = behind(request.group, known);
   if (replication === undefined) return request;
   const { group, primary, why, copies } = replication;
-  const { to = successorsOf(replication, known.policy.record)[0] } = request;
+  const successors = successorsOf(replication, known.policy.record);
+  const able = successors.find((node) => obstacleOn(node, replication, known.policy.groups) === undefined);
+  const { to = able ?? successors[0] } = request;
   const copy = copies.find(({ node }) => node === to);
   // Placement says why a copy is stopped, and which nodes there are.
   const isUnfit = copy !== undefined && !copy.mayLead && to !== primary && copy.state !== "stopped";

@@ -26,6 +26,13 @@ export const STATUS_PROBLEMS = {
     level: "outage",
     ...OF_A_GROUP,
   },
+  "group-unseen": {
+    text: "{observer} cannot see whether a node serves {groups}: {why}",
+    matters: "no group can move between nodes that do not hear each other",
+    advice: "`systole status` on the other node shows it; repair the network between them",
+    meaning: "Another member still hears the node that had the group, so it is left there.",
+    subject: "group",
+  },
   "group-moving": {
     text: "moving, and {service}: {groups}; {why}",
     matters: "if a node fails during a move, the group is away for longer",

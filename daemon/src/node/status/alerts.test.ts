@@ -63,6 +63,12 @@ describe("a group that no node serves", () => {
     ]);
   });
 
+  it("is no outage while it is left with a node that only another member hears", () => {
+    const { policy } = down({ cause: "unheard", about: ["arbiter", "cluster1"] });
+    expect(names({ ...without("cluster1", "silent"), policy })).toContain("degraded group-unseen");
+    expect(names({ ...sampleStatus(), policy })).toEqual(["outage group-unserved"]);
+  });
+
   it("shares one alert with all groups that have the same reason", () => {
     const status = down();
     const groups = Array.from({ length: 250 }, (_, at) =>

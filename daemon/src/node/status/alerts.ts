@@ -213,7 +213,7 @@ export const MOVE_MS = 60_000;
 
 /** The reason why a group is not served. Groups with the same one share an alert. */
 interface Outage {
-  readonly kind: "unserved" | "unpromoted" | "moving" | "left-alone";
+  readonly kind: "unserved" | "unseen" | "unpromoted" | "moving" | "left-alone";
   readonly why: string;
   /** An operator has to repair something first. */
   readonly failed: boolean;
@@ -241,6 +241,8 @@ function outageOf(key: string, copies: readonly Group[], status: Situation): Out
     return undefined;
   // A group that failed may try to start for ever, so it does not count as moving.
   const isMoving = isServed || (!stable && !failed && unservedMsOf(copies) < MOVE_MS);
+  const unseen = isLeftAlone || isMoving ? undefined : copies.find((one) => mayRunUnheard(one, status));
+  if (unseen !== undefined) return { kind: "unseen", why: unseen.why, failed, isServed };
   const kind = isLeftAlone ? "left-alone" : isMoving ? "moving" : runs ? "unpromoted" : "unserved";
   const replication = replicationBehind(key, status);
   if (replication !== undefined && replication.primary === undefined && !isLeftAlone && !isMoving)
@@ -253,6 +255,11 @@ function outageOf(key: string, copies: readonly Group[], status: Situation): Out
     };
   const explained = copies.find(({ state }) => state === "failed") ?? copies[0];
   return { kind, why: explained?.why ?? "", failed, isServed };
+}
+
+/** It is left with a node that this one does not hear. The reason names a member that does, and then that node. */
+function mayRunUnheard({ cause, about }: Group, status: Situation): boolean {
+  return cause === "unheard" && silentNodes(status).some(({ name }) => name === about?.[1]);
 }
 
 function unservedMsOf(copies: readonly Group[]): number {

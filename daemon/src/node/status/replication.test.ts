@@ -86,3 +86,12 @@ describe("shortfallOf", () => {
     expect(shortfallOf(replicatedStatus(before).replication ?? [], replicatedStatus(now))).toBe(expected);
   });
 });
+
+it("a failover is not safe while no standby can serve the address", () => {
+  const seen = (...obstructed: string[]) => replicatedStatus({ obstructed }).replication?.[0];
+  expect(seen("bravo")).toMatchObject({ isFailoverSafe: true });
+  expect(seen("bravo", "charlie")).toMatchObject({
+    isFailoverSafe: false,
+    why: "bravo cannot serve web: no link",
+  });
+});

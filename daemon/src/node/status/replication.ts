@@ -1,5 +1,5 @@
 // Replicated resources in the status. A copy counts as started whatever its server does, so these views correct what the policy says of its groups.
-import type { PolicyView } from "@systole/core/ports";
+import type { GroupView, PolicyView } from "@systole/core/ports";
 import type { Copy, Replication } from "./replication-schema.js";
 import type { StatusDocument } from "./status-schema.js";
 
@@ -45,6 +45,19 @@ export function successorsOf(
     .filter(({ node, mayLead }) => mayLead && node !== primary && !isBanned(node))
     .toSorted((one, other) => (one.lagBytes ?? 0) - (other.lagBytes ?? 0))
     .map(({ node }) => node);
+}
+
+/** Why the node cannot serve a group that must run with the primary. */
+export function obstacleOn(
+  node: string,
+  { boundGroups }: Replication,
+  groups: readonly Pick<GroupView, "key" | "obstacles">[],
+): string | undefined {
+  for (const { key, obstacles } of groups.filter((one) => boundGroups.includes(one.key))) {
+    const obstacle = obstacles?.find((one) => one.node === node);
+    if (obstacle !== undefined) return `${node} cannot serve ${key}: ${obstacle.reason}`;
+  }
+  return undefined;
 }
 
 /** A copy is promoted only while its server is the primary, and a group that needs the primary says why there is none. */

@@ -56,6 +56,15 @@ it("nodes that hear each other only through the arbiter keep their group, and on
   expect([cluster.holders("web"), cluster.holders("mail").length]).toEqual([["alpha"], 1]);
 });
 
+it.for(MACHINES)("%s does not put the serving node in standby while the other cannot be reached", (asker) => {
+  const cluster = trio();
+  cluster.cut("alpha", "bravo");
+  runSafely(cluster, 3 * DEAD_MS);
+  const id = cluster.ask(asker, { kind: "record", change: { kind: "mode", node: "alpha", mode: "standby" } });
+  cluster.until(() => cluster.answers.has(id), 150_000, "an answer");
+  expect([cluster.answers.get(id)?.ok, cluster.holders("web")]).toEqual([false, ["alpha"]]);
+});
+
 it("a node that does not get the arbiter's answers does not keep the other from taking over", () => {
   const cluster = trio();
   cluster.cut("alpha", "bravo");
