@@ -113,7 +113,7 @@ export interface OperationOptions {
   /** The signal aborts after this time at the latest. */
   readonly withinMs?: number;
   /**
-   * Of `warm`, with `supports.handover`: the group is about to move to this node or from it. A stopped resource starts without serving the group. One
+   * Of `warm`, with `supports.handover`: the group is about to move to this node or from it, or this node stands by for it. A stopped resource starts without serving the group. One
    * that serves runs on without serving, so that work in progress can end; a later `stop` ends it. Both then count as `stopped`. An agent that cannot
    * do this now changes nothing, and answers with the state.
    */
@@ -187,7 +187,8 @@ export interface ResourceAgent {
   announce?(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult>;
   /**
    * Prepares a stopped resource so that it starts quickly later. It may run, but must not serve users, and `status` still returns `stopped`. `stop`
-   * ends this too. A failure is harmless, except that it calls off a planned move to this node. Only with `supports.warm` or `supports.handover`.
+   * ends this too. A failure is harmless, except that it calls off a planned move to this node. With `idle` the result says that it runs. Only with
+   * `supports.warm` or `supports.handover`.
    */
   warm?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /**

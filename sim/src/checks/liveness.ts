@@ -160,8 +160,14 @@ export function unrest(cluster: SimulatedCluster): readonly string[] {
   const { placement } = cluster.plan;
   const misplaced =
     placement === undefined ? wronglyServed(cluster) : misplacedGroups(cluster, placement, claimed);
+  const warm = cluster.plan.groups.flatMap((group) => (group.warm === true ? group.resources : []));
+  const standsBy = (resource: string): boolean =>
+    warm.some(({ name, isAddress }) => name === resource && isAddress !== true) &&
+    nodes.filter(({ idle }) => idle.has(resource)).length === 1;
   const idle = nodes.flatMap(({ name, idle }) =>
-    [...idle].map((one) => `${one} runs on ${name} without serving its group`),
+    [...idle]
+      .filter((one) => !standsBy(one))
+      .map((one) => `${one} runs on ${name} without serving its group`),
   );
   return [...misplaced, ...idle, ...disagreements(cluster, claimed), ...unstable(cluster)];
 }

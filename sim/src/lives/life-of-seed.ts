@@ -32,6 +32,7 @@ const SPECIAL_EVERY = 4;
 const LONG_REPORTS_EVERY = 7;
 /** In one of so many lives under the home rule, operators change the cluster record. */
 const RECORD_EVERY = 5;
+const WARM_EVERY = 7;
 // Each of these kinds has a random source of its own, so that a change of one kind does not change the lives of the others.
 const MIXED_SEED = 0x2008;
 const SPECIAL_SEED = 0x5bec1a1;
@@ -42,6 +43,13 @@ const WATCHDOG_SEED = 0xd06;
 
 /** Returns the life of a seed. `kind`: a cluster of `init`, a mixed pair, or one with placement rules or watchdogs. Absent: groups have home nodes. */
 export function lifeOfSeed(seed: number, authenticator: Authenticator, kind?: LifeKind): LifeInit {
+  const life = lifeOfKind(seed, authenticator, kind);
+  if (seed % WARM_EVERY !== 0) return life;
+  const groups = life.scene.groups.map((group) => (group.key === "web" ? { ...group, warm: true } : group));
+  return { ...life, scene: { ...life.scene, groups } };
+}
+
+function lifeOfKind(seed: number, authenticator: Authenticator, kind?: LifeKind): LifeInit {
   if (kind === "init") return initLife(seed, authenticator);
   if (kind === "watchdog") return watchdogLife(seed, authenticator);
   const life =

@@ -50,7 +50,7 @@ export function sceneLines({ scene, seed }: SceneAndSeed): readonly string[] {
   return [parts.join(", "), ...groups.map(groupLine), ...rules];
 }
 
-function groupLine({ key, home, resources }: GroupSpec): string {
+function groupLine({ key, home, resources, warm }: GroupSpec): string {
   const members = resources.map(({ name, agent }) => (name === agent ? name : `${name}(${agent})`));
   const { monitorEveryMs, failureTimeoutMs, onFail, migrationThreshold } = resources[0]?.rules ?? {};
   const handed = resources.filter(({ canHandOver }) => canHandOver).map(({ name }) => name);
@@ -61,6 +61,7 @@ function groupLine({ key, home, resources }: GroupSpec): string {
     ...(onFail === undefined ? [] : [`on-fail ${onFail}`]),
     ...(migrationThreshold === undefined ? [] : [`migration-threshold ${migrationThreshold}`]),
     ...(handed.length === 0 ? [] : [`hands over ${handed.join(" ")}`]),
+    ...(warm === true ? ["warm"] : []),
   ].join(", ");
 }
 
@@ -142,7 +143,8 @@ function parseGroup(line: string): GroupSpec {
     ...(threshold !== undefined && { migrationThreshold: Number(threshold) }),
   };
   const handed = /, hands over ([^,]+)/.exec(line)?.[1]?.split(" ") ?? [];
-  return { key, home, resources: members.split(" ").map((text) => parseMember(text, rules, handed)) };
+  const resources = members.split(" ").map((text) => parseMember(text, rules, handed));
+  return { key, home, resources, ...(line.endsWith(", warm") && { warm: true }) };
 }
 
 function parseMember(

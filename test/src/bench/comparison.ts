@@ -44,9 +44,9 @@ export function alignColumns(rows: readonly (readonly string[])[]): string {
 export interface BenchOptions {
   readonly json: boolean;
   readonly runs: number;
-  /** The times of the preset `fast`. Only for `bench:failover`. */
-  readonly fast: boolean;
   /** Only for `bench:failover`. */
+  readonly timings: "ordinary" | "fast" | "defaults";
+  readonly isWarm: boolean;
   readonly faults: boolean;
   readonly service: "nginx" | "haproxy";
   readonly nodes: 2 | 3;
@@ -71,9 +71,11 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
       against: { type: "string" },
       only: { type: "string", default: "" },
       fast: { type: "boolean", default: false },
+      defaults: { type: "boolean", default: false },
+      warm: { type: "boolean", default: false },
       faults: { type: "boolean", default: false },
       service: { type: "string", default: "nginx" },
-      nodes: { type: "string", default: "2" },
+      nodes: { type: "string" },
       addresses: { type: "string" },
       groups: { type: "boolean", default: false },
       ipv6: { type: "boolean", default: false },
@@ -87,19 +89,23 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
     throw new TypeError(`--addresses takes numbers from 1 to ${String(MAX_ADDRESSES)}, such as 1,100,1000`);
   const isMany = addresses.length > 0;
   const { json, fast, only, against = isMany ? "keepalived" : "", service, groups: asGroups, ipv6 } = values;
-  const nodes = Number(values.nodes);
   if (service !== "nginx" && service !== "haproxy") throw new TypeError("--service takes nginx or haproxy");
-  if (nodes !== 2 && nodes !== 3) throw new TypeError("--nodes takes 2 or 3");
   const implementations =
     only === "" ? (["systole", ...namesIn(against, OTHERS)] as const) : namesIn(only, ["systole", ...OTHERS]);
-  if ((service !== "nginx" || nodes !== 2) && (fast || implementations.includes("heartbeat")))
-    throw new TypeError("--fast and heartbeat are measured only with nginx on two nodes");
-  if (isMany && (fast || service !== "nginx" || nodes !== 2 || implementations.includes("heartbeat")))
-    throw new TypeError("--addresses is measured without --fast, --service, --nodes and heartbeat");
+  const hasHeartbeat = implementations.includes("heartbeat");
+  const nodes = Number(values.nodes ?? (hasHeartbeat ? 2 : 3));
+  if (nodes !== 2 && nodes !== 3) throw new TypeError("--nodes takes 2 or 3");
+  const timings = fast ? "fast" : values.defaults ? "defaults" : "ordinary";
+  const isPlain = timings === "ordinary" && service === "nginx" && !values.warm;
+  if (hasHeartbeat && (!isPlain || nodes !== 2 || isMany))
+    throw new TypeError("heartbeat is measured only with nginx on two nodes, without further options");
+  if (isMany && (!isPlain || values.nodes !== undefined))
+    throw new TypeError("--addresses is measured without --fast, --defaults, --warm, --service and --nodes");
   if (!isMany && (asGroups || ipv6)) throw new TypeError("--groups and --ipv6 need --addresses");
   return {
     json,
-    fast,
+    timings,
+    isWarm: fast || values.warm,
     faults: values.faults,
     service,
     nodes,

@@ -1,63 +1,90 @@
-// The clusters of `bench:failover`: nginx or HAProxy, on two nodes with the files of the walk-through or on three with placement rules.
-import {
-  CLUSTER1,
-  CLUSTER_ADDRESS,
-  MASTER,
-  nodeFiles,
-  THIRD,
-  type NodeName,
-  type Variant,
-} from "../lab-kit/cluster-files.js";
-import { haproxyFile } from "../lab-kit/haproxy.js";
+// The clusters of `bench:failover`. Systole's is made by `init` and `join`; beside heartbeat it reads heartbeat's files instead.
+import { dirname } from "node:path";
+import { act, runAct } from "../lab-kit/acts.js";
+import { CLUSTER1, CLUSTER_ADDRESS, MASTER, THIRD, type Variant } from "../lab-kit/cluster-files.js";
+import { haproxyFile, startBackEnd } from "../lab-kit/haproxy.js";
 import type { ViewFile } from "../lab-kit/host-view.js";
-import { yamlFiles } from "../lab-kit/machine-files.js";
-import type { PairOptions } from "../lab-kit/pair.js";
+import { editConfiguration, formCluster } from "../lab-kit/init-and-join.js";
+import type { Lab } from "../lab-kit/lab.js";
+import { openPair } from "../lab-kit/pair.js";
 import { type Implementation, keepalivedConf } from "../lab-kit/programs.js";
 import type { BenchOptions } from "./comparison.js";
 
-export const FAST = { keepaliveMs: 20, deadAfterMs: 100 } as const;
-const FAST_VARIANT: Variant = {
-  keepaliveMs: FAST.keepaliveMs,
-  deadtimeSeconds: FAST.deadAfterMs / 1000,
-  resources: `${CLUSTER_ADDRESS}/24/eth0:0 nginx::warm=true`,
-};
+/** `defaults`: what `init` chooses on hardware, and keepalived's interval of one second. */
+export const TIMINGS = {
+  ordinary: { keepaliveMs: 100, deadAfterMs: 1000, advertMs: 280 },
+  fast: { keepaliveMs: 20, deadAfterMs: 100, advertMs: 30 },
+  defaults: { keepaliveMs: 200, deadAfterMs: 2000, advertMs: 1000 },
+} as const;
 
-/** The addresses of the nodes on `eth1`. */
-export const SECOND_NETWORK = ["10.10.181.221", "10.10.181.222", "10.10.181.223"] as const;
 /**
  * keepalived's `track_process` gets no events of the kernel inside a namespace. So the benchmark writes to this file when it kills the service, which
  * keepalived learns as quickly.
  */
 export const TRACKED_FILE = "/etc/keepalived/service-ended";
+export const DUMP_FILE = "/var/log/keepalived.data";
 
-/** `hasSecondNetwork`: the nodes also hear each other on `eth1`, and keepalived tracks `eth0` and the service. */
-export function labOptions(
+/**
+ * No daemon runs. Systole has run before, as on a machine that starts again, because it keeps its compiled code for the next start.
+ * `hasSecondNetwork`: the nodes also hear each other on `eth1`, and keepalived tracks `eth0` and the service.
+ */
+export async function openCluster(
   implementation: Implementation,
-  { service, nodes, fast }: BenchOptions,
+  options: BenchOptions,
   hasSecondNetwork: boolean,
-): PairOptions {
-  const variant = fast ? FAST_VARIANT : { resources: `${CLUSTER_ADDRESS}/24/eth0:0 ${service}` };
+): Promise<Lab> {
+  const { service, nodes, timings, implementations } = options;
+  const { keepaliveMs, deadAfterMs, advertMs } = TIMINGS[timings];
+  const resources = `${CLUSTER_ADDRESS}/24/eth0:0 ${service}`;
+  const variant: Variant = { keepaliveMs, deadtimeSeconds: deadAfterMs / 1000, resources };
   const filesOf = (node: string): readonly ViewFile[] => [
     ...(service === "haproxy" ? [haproxyFile(node)] : []),
-    ...(nodes === 3 ? threeNodes(service, hasSecondNetwork) : []),
-    ...keepalivedFiles(node, variant, hasSecondNetwork),
+    ...keepalivedFiles(node, advertMs, hasSecondNetwork),
   ];
-  const ofPair = (node: NodeName, peer: string): readonly ViewFile[] => {
-    const text = `${nodeFiles(node, variant).haCf}ucast eth1 ${peer}\n`;
-    return [...filesOf(node), ...(hasSecondNetwork ? [{ path: "/etc/ha.d/ha.cf", text }] : [])];
-  };
-
-  return {
+  const lab = await openPair({
     implementation,
     variant,
     hasSecondNetwork,
-    files: { master: ofPair("master", SECOND_NETWORK[1]), cluster1: ofPair("cluster1", SECOND_NETWORK[0]) },
+    files: { master: filesOf("master"), cluster1: filesOf("cluster1") },
     ...(nodes === 3 && { third: filesOf(THIRD.name) }),
-  };
+  });
+  return lab.prepare(async () => {
+    if (service === "haproxy") await startBackEnd(lab.client);
+    if (implementation === "keepalived") lab.node("master").environment = { TMPDIR: dirname(DUMP_FILE) };
+    if (implementation !== "systole") return;
+    if (implementations.includes("heartbeat") && !hasSecondNetwork) await runAct(lab, act("cold-start"));
+    else await initAndJoin(lab, options, hasSecondNetwork);
+    for (const node of lab.nodes.toReversed()) await node.stop();
+  });
 }
 
-function keepalivedFiles(node: string, variant: Variant, hasSecondNetwork: boolean): readonly ViewFile[] {
-  const plain = keepalivedConf(node, variant);
+async function initAndJoin(
+  lab: Lab,
+  { service, timings, isWarm }: BenchOptions,
+  hasSecondNetwork: boolean,
+): Promise<void> {
+  for (const node of lab.nodes)
+    for (const file of ["ha.cf", "authkeys", "haresources"]) node.remove(`/etc/ha.d/${file}`);
+  const address = `${CLUSTER_ADDRESS}/24`;
+  await formCluster(lab, {
+    init: ["--preset", "lan", "--interface", "eth0", "--address", address, "--service", service],
+    apply: `groups: { web: { resources: [${address}/eth0, ${service}], prefer: [master, cluster1], failback: auto, warm: ${isWarm} } }`,
+  });
+  const { keepaliveMs, deadAfterMs } = TIMINGS[timings];
+  const addresses = [MASTER, CLUSTER1, THIRD.address].map((one) => [one, one.replace(".180.", ".181.")]);
+  const nodes = Object.fromEntries(lab.names.map((name, index) => [name, { addresses: addresses[index] }]));
+  const media = ["eth0", "eth1"].map((name) => ({ unicast: { interface: name } }));
+  const times = { keepalive: `${keepaliveMs}ms`, deadtime: `${deadAfterMs}ms` };
+  editConfiguration(
+    lab.node("master"),
+    JSON.stringify({ timings: times, ...(hasSecondNetwork && { nodes, media }) }),
+  );
+  await lab.systole("master", "apply", "--force");
+  await lab.servedBy("master");
+}
+
+function keepalivedFiles(node: string, advertMs: number, hasSecondNetwork: boolean): readonly ViewFile[] {
+  const plain = keepalivedConf(node, {}).replace(/advert_int \S+/, `advert_int ${advertMs / 1000}`);
   const tracking = plain
     .replace("vrrp_instance", `track_file service {\n  file ${TRACKED_FILE}\n  weight 0\n}\nvrrp_instance`)
     .replace(
@@ -68,23 +95,4 @@ function keepalivedFiles(node: string, variant: Variant, hasSecondNetwork: boole
     { path: "/etc/keepalived/keepalived.conf", text: hasSecondNetwork ? tracking : plain },
     { path: TRACKED_FILE, text: "0\n" },
   ];
-}
-
-function threeNodes(service: string, hasSecondNetwork: boolean): readonly ViewFile[] {
-  const addresses = (first: string, second: string): string =>
-    `{ addresses: [${hasSecondNetwork ? `${first}, ${second}` : first}] }`;
-  const text = `cluster: bench
-timings: { keepalive: 100ms, deadtime: 1s, warntime: 500ms, initdead: 2s }
-nodes:
-  master: ${addresses(MASTER, SECOND_NETWORK[0])}
-  cluster1: ${addresses(CLUSTER1, SECOND_NETWORK[1])}
-  ${THIRD.name}: ${addresses(THIRD.address, SECOND_NETWORK[2])}
-media: [{ unicast: { interface: eth0 } }${hasSecondNetwork ? ", { unicast: { interface: eth1 } }" : ""}]
-authentication: { method: sha1, key: { file: cluster.key } }
-quorum: [majority]
-plugins: [{ use: quorum-majority }]
-groups:
-  web: { resources: [${CLUSTER_ADDRESS}/24/eth0:0, ${service}], prefer: [master, cluster1], failback: auto }
-`;
-  return yamlFiles(text);
 }

@@ -1,20 +1,19 @@
 // `npm run bench:failover`: the acts of the walk-through, and a daemon that is killed and started, on Systole and, on request, heartbeat 3.0.6 and
 // keepalived, in turns, in the same lab with the same clients. Prints how long users were without answers, how many requests were lost, and how
 // many lasting connections were cut. Not a test: nothing here passes or fails.
-// Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast] [--faults] [--service nginx|haproxy] [--nodes 2|3]
-//        --fast: deadtime 100 ms, and nginx runs on both nodes, as the preset `fast` recommends
+// Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast|--defaults] [--warm] [--faults]
+//                         [--service nginx|haproxy] [--nodes 2|3]
+//        --fast: deadtime 100 ms, and --warm; --defaults: the times that each program has by itself
+//        --warm: the group has `warm: true`, so its service runs on the next node too, as keepalived's does
 //        --faults: only a lost carrier beside a second network, and a killed service (failover-faults.ts)
-//        --nodes 3: Systole has placement rules and a majority, as `systole init` writes them
 //        --addresses N,... [--groups] [--ipv6]: instead, so many addresses beside keepalived, in one group or each in its own (failover-addresses.ts)
 import { cpus, release } from "node:os";
 import { ACTS, DAEMON_REPLACED, act, runAct, type Act } from "../lab-kit/acts.js";
 import { holdsAddress } from "../lab-kit/address-holders.js";
 import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
-import { startBackEnd } from "../lab-kit/haproxy.js";
 import type { LabNode } from "../lab-kit/lab-node.js";
 import type { Lab } from "../lab-kit/lab.js";
 import { LastingConnections } from "../lab-kit/lasting-connections.js";
-import { openPair } from "../lab-kit/pair.js";
 import type { Implementation } from "../lab-kit/programs.js";
 import { LabError, monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 import {
@@ -26,8 +25,9 @@ import {
   type Figures,
 } from "./comparison.js";
 import { benchAddresses } from "./failover-addresses.js";
-import { FAST, labOptions } from "./failover-clusters.js";
+import { DUMP_FILE, openCluster, TIMINGS } from "./failover-clusters.js";
 import { FAULTS } from "./failover-faults.js";
+import { watchPackets } from "./last-packet.js";
 
 /** ICMP is the last, because keepalived ignores it, and nothing is measured after an act that went wrong. */
 const MEASURED: readonly Act[] = [
@@ -35,12 +35,9 @@ const MEASURED: readonly Act[] = [
   DAEMON_REPLACED,
   ...ACTS.filter(({ id }) => id === "icmp-dropped"),
 ];
-interface Times {
-  readonly keepaliveMs: number;
-  readonly deadAfterMs: number;
-}
-const ORDINARY: Times = { keepaliveMs: 100, deadAfterMs: 1000 };
 const QUIET = { id: "quiet", title: "nothing: the client alone" } as const;
+const BEYOND = { id: "beyond-deadtime", title: "pull the cable: beyond the dead time" } as const;
+const STATUS = { id: "status", title: "ask for the status: its duration" } as const;
 
 /** One act of one run, or the time without an act. */
 interface Measurement {
@@ -73,7 +70,8 @@ interface ActFigures {
 interface FailoverReport {
   readonly schemaVersion: 1;
   readonly machine: { readonly cpus: number; readonly kernel: string; readonly node: string };
-  readonly settings: Times & Pick<BenchOptions, "service" | "nodes"> & { readonly clientIntervalMs: 5 };
+  readonly settings: (typeof TIMINGS)[BenchOptions["timings"]] &
+    Pick<BenchOptions, "service" | "nodes" | "isWarm"> & { readonly clientIntervalMs: 5 };
   readonly runs: number;
   readonly acts: readonly {
     readonly id: string;
@@ -84,16 +82,16 @@ interface FailoverReport {
 
 function reportOf(
   measurements: readonly Measurement[],
-  { implementations, runs, fast, service, nodes }: BenchOptions,
+  { implementations, runs, timings, isWarm, service, nodes }: BenchOptions,
 ): FailoverReport {
-  const acts = [QUIET, ...MEASURED, ...FAULTS].map(({ id, title }) => {
+  const acts = [QUIET, ...MEASURED, BEYOND, ...FAULTS, STATUS].map(({ id, title }) => {
     const ofAct = measurements.filter((one) => one.id === id);
     const own = figuresOf(valuesOf(ofAct, "systole", "gapMs"));
     const by = Object.fromEntries(implementations.map((name) => [name, actFigures(ofAct, name, own)]));
     return { id, title, by };
   });
   const machine = { cpus: cpus().length, kernel: release(), node: process.version };
-  const settings = { ...(fast ? FAST : ORDINARY), service, nodes, clientIntervalMs: 5 } as const;
+  const settings = { ...TIMINGS[timings], isWarm, service, nodes, clientIntervalMs: 5 } as const;
   return { schemaVersion: 1, machine, settings, runs, acts };
 }
 
@@ -130,8 +128,7 @@ function tableOf(report: FailoverReport, implementations: readonly Implementatio
     const gap = figures?.gapMs;
     if (gap === undefined) return [figures?.failures === 0 ? "not run" : "does not react", "", ""];
     const range = `${String(Math.round(gap.median))} (${String(gap.min)}-${String(gap.max)})`;
-    // Before the cold start nobody was served.
-    if (id === "cold-start") return [range, "-", "-"];
+    if (["cold-start", BEYOND.id, STATUS.id].includes(id)) return [range, "-", "-"];
     return [range, ...[figures?.requestsLost, figures?.connectionsCut].map((one) => String(one?.median))];
   };
   const rows = [
@@ -183,19 +180,12 @@ async function measure(
   options: BenchOptions,
   fault?: Act,
 ): Promise<Measurement[]> {
-  const lab = await openPair(labOptions(implementation, options, fault !== undefined));
+  const lab = await openCluster(implementation, options, fault !== undefined);
   const interrupted = (): void => {
     void lab.close().finally(() => process.exit(130));
   };
   process.once("SIGINT", interrupted);
   try {
-    // Systole reads them instead of the nodes in systole.yaml.
-    if (options.nodes === 3)
-      for (const node of lab.nodes)
-        for (const file of ["ha.cf", "authkeys", "haresources"]) node.remove(`/etc/ha.d/${file}`);
-    if (options.service === "haproxy") await startBackEnd(lab.client);
-
-    if (implementation === "systole") await runBefore(lab);
     const lasting = await LastingConnections.open(lab);
     if (fault !== undefined) {
       const started = await measureAct(lab, lasting, act("cold-start"), implementation);
@@ -205,13 +195,23 @@ async function measure(
     const limitMs = monotonicMs() + RUN_LIMIT_MS;
     for (const measured of MEASURED) {
       if (monotonicMs() > limitMs) break;
-      // A majority decides among three nodes, and no ping node.
-      if (measured.id === "icmp-dropped" && options.nodes === 3) break;
+      // Only heartbeat's files have a ping node.
+      if (measured.id === "icmp-dropped" && !options.implementations.includes("heartbeat")) break;
+      const lastPacket =
+        measured.id === "cable-pulled" && (await watchPackets(lab.node("cluster1"), lab.node("master")));
       const one = await measureAct(lab, lasting, measured, implementation);
       measurements.push(one);
       // After an act that went wrong the next would measure the wreck.
       if (!one.ok) break;
-      if (measured.id === "cold-start") measurements.push(await measureQuiet(lab, lasting, implementation));
+      const duration = ({ id }: { id: string }, ms: number): Measurement => ({
+        ...one,
+        id,
+        gapMs: Math.round(ms),
+      });
+      if (lastPacket) measurements.push(duration(BEYOND, beyondDeadMs(lab, lastPacket(), options)));
+      if (measured.id !== "cold-start") continue;
+      measurements.push(await measureQuiet(lab, lasting, implementation));
+      if (implementation !== "heartbeat") measurements.push(duration(STATUS, await statusMs(lab)));
     }
     return measurements;
   } finally {
@@ -220,10 +220,25 @@ async function measure(
   }
 }
 
-/** As on a machine that starts again: when a daemon stops, it keeps its compiled code for the next one. */
-async function runBefore(lab: Lab): Promise<void> {
-  await runAct(lab, act("cold-start"));
-  for (const node of lab.nodes.toReversed()) await node.stop();
+/** keepalived's dead time is the master-down interval of RFC 5798, for the priority 100. */
+function beyondDeadMs(lab: Lab, lastPacketMs: number, { timings }: BenchOptions): number {
+  const { deadAfterMs, advertMs } = TIMINGS[timings];
+  const deadMs =
+    lab.node("master").implementation === "keepalived" ? advertMs * (3 + 156 / 256) : deadAfterMs;
+  const heardMs = lastPacketMs - (Date.now() - monotonicMs());
+  const answer = lab.answers.since(heardMs).find(({ answeredBy }) => answeredBy === "cluster1");
+  return (answer?.doneMs ?? Number.NaN) - heardMs - deadMs;
+}
+
+/** keepalived has no such command. On a signal it writes the state of its own node to a file. */
+async function statusMs(lab: Lab): Promise<number> {
+  const node = lab.node("master");
+  const dump = `rm -f $F; kill -USR1 $(cat /run/keepalived.pid); timeout 5 sh -c "until grep -qs MASTER $F; do :; done"`;
+  const startMs = monotonicMs();
+  await (node.implementation === "systole"
+    ? lab.systole("master", "status")
+    : node.shell(`F=${DUMP_FILE}; ${dump}`));
+  return monotonicMs() - startMs;
 }
 
 async function measureAct(

@@ -92,7 +92,17 @@ export class HomeDirector implements Director {
     return isLeftAlone(spec.key, this.record) || this.record.modes[claim.owner ?? ""] === "maintenance";
   }
 
+  isNextInLine(group: GroupFacts, world: World): boolean {
+    const { record } = this;
+    const next = firstInLine(group, world, record, group.claim.owner);
+    return next === world.self && disabled(group.key, record) === undefined;
+  }
+
   // Groups are independent of each other.
+
+  isConstrained(): boolean {
+    return false;
+  }
 
   stopBlocker(): undefined {
     return undefined;

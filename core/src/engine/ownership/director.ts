@@ -19,6 +19,10 @@ export interface Director extends Followers {
   newOwnerWaits(group: GroupClaim, self: string): boolean;
   /** Nothing starts or stops the group on its owner. */
   isMaintained(group: GroupClaim): boolean;
+  /** This node would get the group if its owner were dead. */
+  isNextInLine(group: GroupFacts, world: World): boolean;
+  /** A constraint names the group. */
+  isConstrained(group: GroupClaim): boolean;
   /** What the constraints between groups demand of a planned change. */
   handoverTerms(): HandoverTerms;
 }

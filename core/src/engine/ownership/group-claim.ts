@@ -30,6 +30,8 @@ export interface LeftGroup {
   /** Resources that run although their status has never said so. Absent: none. */
   readonly unmonitored?: readonly string[];
   readonly handover?: LeftHandover;
+  /** Services that run beside the stopped group. Absent: none. */
+  readonly warm?: readonly string[];
 }
 
 export class GroupClaim {
@@ -87,12 +89,19 @@ export class GroupClaim {
       .resources()
       .flatMap((one) => (one.reason === UNMONITORED ? [one.name] : []));
     const handover = this.runner.handover.left();
-    const rare = { ...(unmonitored.length > 0 && { unmonitored }), ...(handover && { handover }) };
+    const warm = this.runner.standby.names();
+    const rare = {
+      ...(unmonitored.length > 0 && { unmonitored }),
+      ...(handover && { handover }),
+      ...(warm.length > 0 && { warm }),
+    };
     return { claim, why, runs, holders: [...holders], cannotStopOn: [...cannotStopOn], ...rare };
   }
 
   /** Goes on where an earlier daemon of this node has ended, at `atMs`. Called before the first step. */
-  adopt({ claim, why, runs, holders, cannotStopOn, unmonitored, handover }: LeftGroup, atMs: number): void {
+  adopt(left: LeftGroup, atMs: number): void {
+    const { claim, why, runs, holders, cannotStopOn, unmonitored, handover, warm = [] } = left;
+    this.runner.standby.adopt(warm);
     this.claim = claim;
     this.why = why;
     for (const node of holders) this.holders.add(node);

@@ -31,6 +31,7 @@ import { ReportPublisher } from "./report-publisher.js";
 import { raceAgainst, SilentNodes } from "./silent-nodes.js";
 import { UnreadablePeers } from "./unreadable-peers.js";
 import { viewOf } from "./view.js";
+import { mayRunBeside, standsBy } from "./warm-standby.js";
 import { deadAmong, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
 
 export class Ownership implements Protocol {
@@ -121,7 +122,7 @@ export class Ownership implements Protocol {
 
   private load(): Load {
     if (this.groups.some(({ runner }) => runner.wantsFence())) return "lost";
-    return this.groups.every(({ runner }) => runner.hasStoppedEverything()) ? "nothing" : "groups";
+    return this.groups.every(({ runner }) => runner.isAtMostWarm()) ? "nothing" : "groups";
   }
 
   /** A new daemon would not know the silent nodes that wait to be fenced, or that another node may be about to take over. */
@@ -445,7 +446,11 @@ class GroupDecisions {
       return true;
     }
     if (decision.wish === "run" && group.runner.wanted() !== "run") group.forgetFailure();
+    const { director } = this.init;
+    const isAwaited = decision.wish === "stop" && group.isUnreachable() && group.runningHere();
+    if (isAwaited && mayRunBeside(group, director)) group.runner.standby.leaveRunning();
     group.runner.want(decision.wish, nowMs, this.isUrgent(group, world));
+    group.runner.standBy(decision.wish === "stop" && standsBy(group, facts, world, director), nowMs);
     return false;
   }
 

@@ -73,6 +73,7 @@ export class R1Bridge implements Protocol {
     this.init.isolation.step(nodes, UNWATCHED, nowMs, true);
     // It has no planned changes either.
     for (const { runner } of this.init.groups.all) {
+      runner.standBy(false, nowMs);
       const stage = runner.handover.hasIdle() ? "cut" : "none";
       if (stage !== runner.handover.stage) runner.enter(stage, undefined, Infinity, nowMs);
     }

@@ -85,6 +85,11 @@ export class Handover {
     return this.able().some(({ isAddress }) => isAddress);
   }
 
+  /** The services that can run on two nodes. */
+  services(): readonly Member[] {
+    return this.able().filter(({ isAddress }) => !isAddress);
+  }
+
   hasIdle(): boolean {
     return this.members.some(({ isIdle }) => isIdle);
   }
@@ -115,10 +120,9 @@ export class Handover {
 
   /** The time that the services may take to start. On another node they are taken to need as long as here. */
   longestPreparationMs(): number {
-    const services = this.able().filter(({ isAddress }) => !isAddress);
     const limitOf = (member: Member): number =>
       member.longStartMs ?? this.operation.timeoutOf(member, "start");
-    return services.reduce((sum, member) => sum + limitOf(member), 0);
+    return this.services().reduce((sum, member) => sum + limitOf(member), 0);
   }
 
   /** Whether a failure of `prepare` counts as a failed start: all before the service are there, or the address cannot come to this node. */
@@ -184,6 +188,7 @@ export class Handover {
   ended({ member, step, cancelled }: Operation, result: OperationResult): void {
     if (step === "prepare") {
       member.prepared = !cancelled;
+      member.beside = undefined;
       // A service may run in part after a failure. The agent of an address says whether it has added it.
       member.isIdle = cancelled || !member.isAddress || (result.ok && result.idle === true);
       return;

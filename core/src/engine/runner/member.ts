@@ -36,6 +36,10 @@ export class Member {
   confirmed = false;
   /** Its agent was asked to prepare a quick start since the last stop. */
   warmed = false;
+  /** Its agent has answered that it keeps the resource running for that. */
+  isKeptWarm = false;
+  /** It runs beside its stopped group (`WarmStandby`). `unsure`: it may run in part, or as if it served. */
+  beside: "ready" | "unsure" | undefined;
   /** Its agent was asked to prepare it for a planned move to this node. */
   prepared = false;
   /** It runs without serving the group, before or after a planned move, and must be stopped if the group does not start here. */
@@ -127,6 +131,10 @@ export class Member {
   /** Processes a status. Returns true when it does not report "running" and never has, so that it must be ignored. */
   noteStatus(result: OperationResult): boolean {
     if (!result.ok) return false;
+    if (this.beside !== undefined) {
+      this.beside = "unsure";
+      return false;
+    }
     // Most agents of services do not know that theirs is idle, and report it as running.
     this.isIdle = result.idle === true || (this.isIdle && !this.isAddress && result.state !== "stopped");
     if (result.state === "running") this.seenRunning = true;
@@ -135,7 +143,7 @@ export class Member {
 
   /** Whether a status that `noteStatus` has processed means that the resource does not serve its group. */
   isFoundStopped(result: OperationResult): boolean {
-    return result.ok && (result.state === "stopped" || this.isIdle);
+    return result.ok && (result.state === "stopped" || this.isIdle || this.beside !== undefined);
   }
 
   /** The status says that it runs, as the last one did. */
@@ -163,6 +171,8 @@ export class Member {
     this.failedStart = undefined;
     this.ignored = false;
     this.warmed = false;
+    this.isKeptWarm = false;
+    this.beside = undefined;
     this.isIdle = false;
     this.prepared = false;
     this.mustStop = false;

@@ -13,6 +13,7 @@ import type { Member } from "./member.js";
 /**
  * `look` finds out what state a resource is in before the runner acts; `monitor` checks a resource that was started. For a planned move `prepare`
  * starts a resource without serving the group, `release` leaves a resource running without serving, and `quit` stops such a resource.
+ * `preheat` is `prepare` for a takeover that may never come.
  */
 export type ResourceStep =
   | "look"
@@ -21,6 +22,7 @@ export type ResourceStep =
   | "adopt"
   | "stop"
   | "warm"
+  | "preheat"
   | "prepare"
   | "release"
   | "quit"
@@ -63,6 +65,7 @@ const ACTIONS: Readonly<Record<ResourceStep, AgentAction>> = {
   adopt: "adopt",
   stop: "stop",
   warm: "warm",
+  preheat: "warm",
   prepare: "warm",
   release: "warm",
   quit: "stop",
@@ -115,7 +118,7 @@ export class CurrentOperations {
   ): void {
     const how = {
       ...((step === "stop" || step === "quit") && ofStops),
-      ...((step === "prepare" || step === "release") && { handover: true }),
+      ...((step === "preheat" || step === "prepare" || step === "release") && { handover: true }),
     };
     for (const member of members) {
       if (step === "start") member.state = "starting";

@@ -75,7 +75,8 @@ export class Replacement {
     this.removed = replaced.filter(({ name }) => !resources.some((spec) => spec.name === name));
     for (const member of replaced) {
       member.name = former[member.name] ?? member.name;
-      if ((member.warmed || member.isIdle) && member.state === "stopped") member.state = "stopping";
+      const mayRun = member.warmed || member.isIdle || member.beside !== undefined;
+      if (mayRun && member.state === "stopped") member.state = "stopping";
     }
     if (replaced.length > 0 || kept.size < resources.length) return true;
     this.complete();

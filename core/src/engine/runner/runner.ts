@@ -22,6 +22,7 @@ import { type MemberEvent, Recovery } from "./recovery.js";
 import { Replacement } from "./replacement.js";
 import { Sequence } from "./sequence.js";
 import { Trials } from "./trials.js";
+import { WarmStandby } from "./warm-standby.js";
 
 export interface RunnerInit extends OperationInit {
   readonly group: GroupSpec;
@@ -50,6 +51,7 @@ export class Runner {
   private readonly trials: Trials;
   private readonly replacement: Replacement;
   readonly handover: Handover;
+  readonly standby: WarmStandby;
   private readonly adoption: Adoption;
   private readonly maintenance: Maintenance;
   private readonly looks: Looks;
@@ -65,6 +67,7 @@ export class Runner {
     this.trials = new Trials(this.members);
     this.replacement = new Replacement(this.members, shouldRun, this.trials);
     this.handover = new Handover(this.members, this.operation);
+    this.standby = new WarmStandby(this.members, this.handover, this.operation);
     this.maintenance = new Maintenance(this.members);
     this.adoption = new Adoption(this.members);
     const { event } = this;
@@ -84,6 +87,7 @@ export class Runner {
       replacement,
       trials,
       handover,
+      standby: this.standby,
       shouldRun,
       isUrgent: () => this.urgent,
       allStarted: () => (this.startFailure = undefined),
@@ -131,7 +135,7 @@ export class Runner {
     if (wish !== this.wish) this.resetFor(wish, nowMs);
     this.operation.cancel(
       wish === "run"
-        ? ["warm", "prepare", "release", "quit"]
+        ? ["warm", "preheat", "prepare", "release", "quit"]
         : ["start", "monitor", ...(urgent ? (["stop", "release"] as const) : [])],
     );
     this.advance(nowMs);
@@ -191,7 +195,9 @@ export class Runner {
     this.promotion.rename(former);
     if (this.init.promotable === true) this.promotion.enable(group);
     if (!this.replacement.plan(resources, former, nowMs)) return;
-    this.operation.cancel(["start", "monitor", "warm"], (member) => this.replacement.replaces(member));
+    this.operation.cancel(["start", "monitor", "warm", "preheat"], (member) =>
+      this.replacement.replaces(member),
+    );
     // The change may have repaired something, so a resource that is held down is retried. No resource has an empty name: the failure counts stay.
     this.cleanup("", nowMs);
   }
@@ -297,8 +303,16 @@ export class Runner {
     this.advance(nowMs);
   }
 
+  standBy(isOn: boolean, nowMs: number): void {
+    if (this.standby.turn(isOn)) this.advance(nowMs);
+  }
+
   /** No resource runs, not even one that does not serve the group, and none is being prepared. */
   hasStoppedEverything(): boolean {
+    return this.isAtMostWarm() && this.standby.names().length === 0;
+  }
+
+  isAtMostWarm(): boolean {
     return this.state() === "stopped" && !this.handover.hasIdle() && this.operation.step() !== "prepare";
   }
 
@@ -317,24 +331,15 @@ export class Runner {
     return this.keepsServing() && !isWaiting && this.state() !== "started";
   }
 
-  /** Prepares a stopped group for a quick start. Called whenever this node is active and may run the group later. */
+  /** Called whenever this node is active and may run the group later. */
   warm(): void {
-    if (this.isMaintained() || this.wish === "run") return;
-    if (this.operation.isRunning() || this.state() !== "stopped") return;
-    const member = this.members.find(({ canWarm, warmed, isIdle }) => canWarm && !warmed && !isIdle);
-    if (member === undefined) return;
-    member.warmed = true;
-    this.operation.begin([member], "warm");
+    const isAtRest = !this.isMaintained() && this.wish === "stop" && !this.operation.isRunning();
+    if (isAtRest && this.state() === "stopped") this.standby.askAgents();
   }
 
-  /** This node is leaving: resources that were prepared for a quick start are stopped as well. */
   stopWarmed(nowMs: number): void {
     if (this.isMaintained()) return;
-    this.operation.cancel(["warm"]);
-    for (const member of this.members) {
-      if (member.warmed && member.state === "stopped") member.state = "stopping";
-      member.warmed = false;
-    }
+    this.standby.stopWarmed();
     this.advance(nowMs);
   }
 
@@ -350,6 +355,7 @@ export class Runner {
     const failed = this.startFailure !== undefined;
     this.startFailure = undefined;
     this.retryAtMs = undefined;
+    this.standby.hasFailed = false;
     this.advance(nowMs);
     return had || forgiven || failed || wasHeld;
   }
@@ -429,9 +435,10 @@ export class Runner {
         this.recovery.reloaded(member, result, nowMs);
         break;
       case "warm":
+      case "preheat":
       case "prepare":
       case "release":
-        if (step !== "warm") this.handover.ended(operation, result);
+        (step === "warm" || step === "preheat" ? this.standby : this.handover).ended(operation, result);
         if (result.ok || cancelled) return;
         if (step === "prepare" && this.handover.callsOff(member, result))
           return this.startFailed(member, result, nowMs);

@@ -7,6 +7,7 @@ import type { Promotion } from "./promotion.js";
 import type { Recovery } from "./recovery.js";
 import type { Replacement } from "./replacement.js";
 import type { Trials } from "./trials.js";
+import type { WarmStandby } from "./warm-standby.js";
 
 interface SequenceInit {
   readonly members: readonly Member[];
@@ -16,6 +17,7 @@ interface SequenceInit {
   readonly replacement: Replacement;
   readonly trials: Trials;
   readonly handover: Handover;
+  readonly standby: WarmStandby;
   readonly shouldRun: () => boolean;
   /** Another node may run the group already. */
   readonly isUrgent: () => boolean;
@@ -27,7 +29,7 @@ export class Sequence {
 
   /** The next step while the group should be stopped. */
   down(): NextStep {
-    return this.nextDown(() => true) ?? this.init.handover.next();
+    return this.nextDown(() => true) ?? this.init.handover.next() ?? this.init.standby.next();
   }
 
   /** The next step while the group should run: check, demote, stop what must be restarted or replaced, start, promote, monitor. */

@@ -38,6 +38,7 @@ import { NOTHING } from "../settings/operator-views.js";
 import { LACKS_RECORD, newOwnerWaits } from "../settings/record-applier.js";
 import { type Assigned, assignmentOf } from "./assignment.js";
 import { assignmentBlocker, heldOn, type Known, stateOf } from "./cluster-facts.js";
+import { Successors } from "./successors.js";
 
 export interface DirectorInit {
   readonly rules: () => PlacementRules;
@@ -71,6 +72,8 @@ export class ScoredDirector implements Director {
   // Caches, which are not part of the snapshot.
   #byKey: ReadonlyMap<string, GroupClaim> | undefined;
   #order: Order | undefined;
+  #state: PlacementState | undefined;
+  readonly #successors = new Successors();
   #handoverOrder: HandoverOrder | undefined;
   #situated:
     | { readonly rules: PlacementRules; readonly record: ClusterRecord; readonly situation: Situation }
@@ -82,6 +85,7 @@ export class ScoredDirector implements Director {
     this.groups = groups;
     this.world = world;
     this.#byKey = undefined;
+    this.#state = undefined;
     const order = (this.#order = new Order(groups, world, this.situation(), this.init.record()));
     const coordinator = coordinatorOf(world);
     const [isBehind, isCoordinatorBehind] = [this.init.isBehind(), this.init.isPeerBehind(coordinator ?? "")];
@@ -174,6 +178,17 @@ export class ScoredDirector implements Director {
     return promotions.some(
       ({ claim, runner }) => claim.owner === this.world?.self && runner.state() !== "started",
     );
+  }
+
+  isNextInLine({ key, claim: { owner = "" } }: GroupFacts, world: World): boolean {
+    const rules = this.init.rules();
+    this.#state ??= this.stateBy(rules, world);
+    return this.#successors.of(key, [owner, ...world.standing.missing], rules, this.#state) === world.self;
+  }
+
+  isConstrained({ spec: { key } }: GroupClaim): boolean {
+    const { colocationsOf, needsOf, dependentsOf } = this.situation();
+    return [colocationsOf, needsOf, dependentsOf].some((constraintsOf) => constraintsOf(key).length > 0);
   }
 
   handoverTerms(): HandoverTerms {

@@ -113,7 +113,10 @@ function groupSpecs({ groups, resolutions, yaml }: ModelParts): readonly GroupSp
       return [withRules(member, yaml)];
     });
     const [first] = members;
-    return first === undefined ? [] : [{ key: key ?? first.name, home: node.text, resources: members }];
+    const warm = key !== undefined && yaml.groups?.[key]?.warm === true && { warm: true };
+    return first === undefined
+      ? []
+      : [{ key: key ?? first.name, home: node.text, resources: members, ...warm }];
   });
 }
 

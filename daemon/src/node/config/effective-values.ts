@@ -124,7 +124,7 @@ function groupValues({
   resourcesName,
   systoleYaml,
 }: EffectiveParts): readonly EffectiveValue[] {
-  const ofGroups = model.groups.flatMap(({ key, home, resources }, index) => {
+  const ofGroups = model.groups.flatMap(({ key, home, resources, warm }, index) => {
     const line = groups[index];
     const from = `${resourcesName}:${line?.node.line ?? 0}`;
     const prefer = systoleYaml.settings.groups?.[key]?.prefer;
@@ -132,6 +132,7 @@ function groupValues({
       ...(model.placement === undefined
         ? [{ key: `groups.${key}.prefer`, value: prefer === undefined ? home : preferText(prefer), from }]
         : placedGroupValues(key, systoleYaml)),
+      ...(warm === true ? [{ key: `groups.${key}.warm`, value: "true", from }] : []),
       ...resources.map(({ name, agent }, position) => ({
         key: `groups.${key}.resources`,
         value: `${name} (${agent})`,

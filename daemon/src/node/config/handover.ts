@@ -35,6 +35,32 @@ export function checkHandovers(
   }
 }
 
+/** Refuses `warm: true` where it would have no effect. */
+export function checkWarmGroups(
+  { settings: { groups = {}, constraints = [] }, place }: SystoleSettings,
+  problems: Problems,
+): void {
+  const constrained = new Set(
+    constraints.flatMap(({ together = [], apart = [], start, after }) => [
+      ...together,
+      ...apart,
+      start,
+      after,
+    ]),
+  );
+  for (const [name, { warm, clone, promotable }] of Object.entries(groups)) {
+    if (warm !== true || ((clone ?? promotable) === undefined && !constrained.has(name))) continue;
+    const why = constrained.has(name)
+      ? "is named in a constraint, so it may not be able to run on the next node"
+      : "has copies already";
+    problems.error(
+      place("groups", name, "warm"),
+      "yaml.contradiction",
+      `${name} ${why}; delete \`warm: true\``,
+    );
+  }
+}
+
 export interface PlannedMove {
   readonly group: string;
   readonly keepsConnections: boolean;

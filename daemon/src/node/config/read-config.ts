@@ -21,7 +21,7 @@ import { ConfigFile, readConfigFile, shownLine, splitLines, type GivenFile } fro
 import { effectiveValues, type EffectiveValue } from "./effective-values.js";
 import { settingsIn } from "./feature-settings.js";
 import { checkFencing, checkStonith, fenceDevicePath } from "./fencing-config.js";
-import { checkHandovers } from "./handover.js";
+import { checkHandovers, checkWarmGroups } from "./handover.js";
 import { parseHaCf } from "./heartbeat-files/parse-ha-cf.js";
 import { parseHaResources } from "./heartbeat-files/parse-haresources.js";
 import { thisMachine, withNamesOfHere, type Machine } from "./local-machine.js";
@@ -279,6 +279,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     checkSystoleYaml(systoleYaml, groups, cluster.pings.length, found);
     checkInstances(systoleYaml, groups, resolutions, found);
     checkHandovers(systoleYaml, resolutions, found);
+    checkWarmGroups(systoleYaml, found);
     checkParameterFiles(systoleYaml, resolutions, found);
     const isExecutableFile = (path: string): boolean => machine.isExecutableFile(path);
     checkFencing(systoleYaml, { self: self.name, cluster, isExecutableFile }, found);

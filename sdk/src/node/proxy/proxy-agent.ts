@@ -158,8 +158,10 @@ export abstract class ProxyAgent<
       const isMove = options?.handover === true;
       if (!isMove && setup.isKeptWarm !== true) return STOPPED;
       const found = await this.survey(setup, signal);
-      if (found.state === "stopped" || (await this.isIdle(setup)))
-        return this.#bringUp(resource, setup, found, true, signal);
+      if (found.state === "stopped" || (await this.isIdle(setup))) {
+        const result = await this.#bringUp(resource, setup, found, true, signal);
+        return result.ok && !isMove ? { ...result, idle: true } : result;
+      }
       if (!isMove || !isRunning(found)) return { ok: true, state: found.state };
       await this.#note(setup, found, true);
       return STOPPED;

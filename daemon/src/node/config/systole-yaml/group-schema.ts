@@ -161,6 +161,10 @@ const Group = mapping({
     Failback,
     "What the group does when its preferred node is back. `auto`: it returns. `manual`: it stays until an operator moves it. `after 5m`: it returns after that time. Without it, that of `defaults`.",
   ),
+  warm: optional(
+    Flag,
+    "`true`: the services that may run on two nodes always run on the next node too, so that a takeover starts nothing. Without it, they start there when the serving node falls silent.",
+  ),
   clone: optional(
     Clone,
     "Runs a copy of the group on each of several nodes: `{ max: 3 }`. An address can be cloned only on the interface lo.",

@@ -1,0 +1,126 @@
+// The next node runs the services that may run twice before it is needed, and the last one stops them after it has let the group go.
+import type { GroupSpec, PlacementConstraint, RecordChange } from "@systole/core/ports";
+import { befall } from "@systole/sim";
+import { describe, expect, it } from "vitest";
+import { configured } from "./placed/placed-cluster.js";
+import { DEAD_MS, SimulatedCluster } from "./simulated-cluster.js";
+
+const NODES = ["alpha", "bravo", "charlie"];
+const IP = { name: "ip", agent: "ipaddr", isAddress: true, canHandOver: true };
+const NGINX = { name: "nginx", agent: "nginx", canHandOver: true };
+const DISK = { name: "disk", agent: "disk" };
+
+function started(isPlaced: boolean, web: Partial<GroupSpec>, constraints: PlacementConstraint[] = []) {
+  const groups = [
+    { key: "web", home: "alpha", resources: [IP, NGINX], ...web },
+    { key: "other", home: "alpha", resources: [{ name: "other", agent: "other" }] },
+  ];
+  const { placement } = configured({
+    nodes: NODES,
+    groups: groups.map(({ key, resources }) => ({ name: key, resources, prefer: NODES })),
+    constraints,
+  });
+  const cluster = new SimulatedCluster({
+    nodes: NODES,
+    guardAfterMs: 700,
+    groups,
+    ...(isPlaced && { placement }),
+  });
+  for (const name of NODES) cluster.start(name);
+  cluster.run(4000);
+  expect(cluster.holders("ip")).toEqual(["alpha"]);
+  cluster.operations.length = 0;
+  const warm = () => NODES.filter((name) => cluster.node(name).alive && cluster.node(name).idle.size > 0);
+  const steps = (node: string) =>
+    cluster.operations.flatMap(
+      (line) => new RegExp(`${node} ((warm|start|stop) (ip|nginx))`).exec(line)?.[1] ?? [],
+    );
+  const record = (change: RecordChange) => {
+    cluster.ask("charlie", { kind: "record", change });
+    cluster.run(4000);
+  };
+  return { cluster, warm, steps, record };
+}
+
+describe.each([
+  ["haresources", false],
+  ["placement", true],
+])("with policy %s", (_, isPlaced) => {
+  it("the next node starts the service before the owner is dead, and the address after that", () => {
+    const { cluster, warm, steps } = started(isPlaced, {});
+    expect(warm()).toEqual([]);
+    cluster.kill("alpha", true);
+    cluster.run(0.8 * DEAD_MS);
+    expect([warm(), cluster.holders("ip")]).toEqual([["bravo"], []]);
+    cluster.run(DEAD_MS);
+    expect([steps("bravo"), steps("charlie")]).toEqual([["warm nginx", "start ip", "start nginx"], []]);
+  });
+
+  it("it stops the service when the owner is heard again", () => {
+    const { cluster, warm, steps } = started(isPlaced, {});
+    cluster.cuts.add("alpha>bravo");
+    cluster.run(0.7 * DEAD_MS);
+    cluster.heal();
+    cluster.run(DEAD_MS);
+    expect([steps("alpha"), steps("bravo"), warm()]).toEqual([[], ["warm nginx", "stop nginx"], []]);
+  });
+
+  it("a service that does not start early is no failure, and starts at the takeover", () => {
+    const { cluster, steps } = started(isPlaced, {});
+    cluster.failures.set("bravo nginx warm", { ok: false, kind: "error", reason: "cannot bind" });
+    cluster.kill("alpha", true);
+    cluster.run(2 * DEAD_MS);
+    expect(steps("bravo")).toEqual(["warm nginx", "stop nginx", "start ip", "start nginx"]);
+    expect(cluster.view("bravo").groups[0]).toMatchObject({ owner: "bravo", state: "started" });
+    expect(cluster.view("bravo").groups[0]?.failures).toBeUndefined();
+  });
+
+  it("nothing starts early after a resource that cannot run twice", () => {
+    const { cluster, warm } = started(isPlaced, { resources: [IP, DISK, NGINX], warm: true });
+    cluster.kill("alpha", true);
+    cluster.run(2 * DEAD_MS, () => expect(warm()).toEqual([]));
+  });
+
+  it("with `warm`, the service follows the next node in line, and ends with the group", () => {
+    const { warm, record } = started(isPlaced, { warm: true });
+    expect(warm()).toEqual(["bravo"]);
+    record({ kind: "mode", node: "bravo", mode: "standby" });
+    expect(warm()).toEqual(["charlie"]);
+    record({ kind: "mode", node: "bravo", mode: "online" });
+    record({ kind: "wish", wish: { kind: "move", group: "web", node: "bravo" } });
+    expect(warm()).toEqual(["alpha"]);
+    record({ kind: "disable", group: "web", on: true });
+    expect(warm()).toEqual([]);
+  });
+
+  it("maintenance and a new daemon leave a warm service running, and a node that leaves stops it", () => {
+    const { cluster, warm, steps, record } = started(isPlaced, { warm: true });
+    record({ kind: "maintenance", on: true });
+    record({ kind: "maintenance", on: false });
+    befall(cluster, { kind: "replace", node: "bravo", afterMs: 10 }, undefined);
+    cluster.run(4000);
+    expect([warm(), steps("bravo").includes("stop nginx")]).toEqual([["bravo"], false]);
+    cluster.ask("bravo", { kind: "stop" });
+    cluster.run(4000);
+    expect([cluster.node("bravo").idle.size, warm()]).toEqual([0, ["charlie"]]);
+  });
+
+  it("a takeover does not wait for the stop of the service on a node whose address has no link", () => {
+    const { cluster, steps } = started(isPlaced, {});
+    cluster.durationsMs.set("alpha nginx stop", 5000);
+    cluster.offer(cluster.node("alpha"), { kind: "obstacles.changed", obstacles: [["ip", "no link"]] });
+    cluster.run(500, () => expect(cluster.holders("ip").length).toBeLessThan(2));
+    expect([cluster.holders("ip"), steps("alpha")]).toEqual([["bravo"], ["stop ip", "stop nginx"]]);
+    cluster.run(6000);
+    expect(cluster.holders("nginx")).toEqual(["bravo"]);
+  });
+});
+
+it("the services of a group that a constraint names run only while it does", () => {
+  const { cluster, warm, steps } = started(true, { warm: true }, [
+    { kind: "start-after", start: "web", after: "other" },
+  ]);
+  cluster.offer(cluster.node("alpha"), { kind: "obstacles.changed", obstacles: [["ip", "no link"]] });
+  cluster.run(DEAD_MS, () => expect(warm()).toEqual([]));
+  expect(steps("alpha")).toEqual(["stop nginx", "stop ip"]);
+});
