@@ -8,6 +8,7 @@ import { Systemctl } from "@systole/sdk/node";
 import * as v from "valibot";
 import { posixSpawn } from "../../kit/posix-spawn.js";
 import { isInNetworkOf } from "../../kit/subnets.js";
+import { isInCloud } from "../../node/config/model-plugins.js";
 import { DISK, typeOf } from "../../node/config/resource-risks.js";
 import { checked } from "../../node/control/call-answers.js";
 import { livingPeers } from "../../node/peers/living-peers.js";
@@ -48,6 +49,7 @@ export async function observe(
   const seen = {
     node: status.self,
     addresses,
+    isInCloud: isInCloud(context.model()),
     listeners: await listeners.of(await servicesOf(group, context)),
   };
   // A peer that could not serve the group may have lost its link to the clients.

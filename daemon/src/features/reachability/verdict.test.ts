@@ -15,6 +15,7 @@ const SEEN: Observation = {
   listeners: [tcp("0.0.0.0")],
   probed: got("open"),
   former: undefined,
+  isInCloud: false,
 };
 const former = { node: "bravo", ports: ["443/tcp"] };
 
@@ -52,6 +53,12 @@ it.each<[string, string, Partial<Observation>]>([
   ],
 ])("is %s if %s", (state, _what, seen) => {
   expect(verdictOf({ ...SEEN, ...seen }).state).toBe(state);
+});
+
+it.each(["silent", "absent"] as const)("advises to check at the provider only in a cloud: %s", (result) => {
+  const adviceOf = (isInCloud: boolean) => verdictOf({ ...SEEN, probed: got(result), isInCloud }).advice;
+  expect(adviceOf(true)).toMatch(/192\.0\.2\.10 is assigned to alpha.*security groups/);
+  expect(adviceOf(false)).not.toContain("provider");
 });
 
 it("finds the socket of a process, and tells it from a closed port", async () => {

@@ -43,6 +43,8 @@ export interface Observation {
   readonly node: string;
   readonly addresses: readonly string[];
   readonly listeners: readonly Listener[] | undefined;
+  /** The provider of a cloud assigns the addresses. */
+  readonly isInCloud: boolean;
   /** By peer: one entry for each address. */
   readonly probed: ReadonlyMap<string, readonly Probed[]>;
   /** The node that had the group before, and its ports. */
@@ -106,14 +108,19 @@ export function verdictOf(seen: Observation): Verdict {
   const failed = states.find((one) => typeof one === "object");
   if (failed === undefined) return { state: states.includes("reached") ? "reached" : "unknown", ports };
   const { peer, target, isAbsent } = failed;
+  const inCloud = seen.isInCloud
+    ? `check at the provider that ${target.address} is assigned to ${node}, and that the security groups or firewalls there and on ${node} let it pass (docs/guides/clouds.md); ${SWITCH_OFF}`
+    : undefined;
   return isAbsent
     ? unreachable(
         `${peer} finds no host with the address ${target.address}`,
-        `the network probably lets ${node} use only its own address, as clouds and port security do (docs/guides/clouds.md)`,
+        inCloud ??
+          `the network probably lets ${node} use only its own address, as clouds and port security do (docs/guides/clouds.md)`,
       )
     : unreachable(
         `${peer} gets no connection to ${target.address} on port ${target.ports.join(", ")}`,
-        `open the firewall of ${node}, or let the network pass that address (docs/guides/clouds.md); ${SWITCH_OFF}`,
+        inCloud ??
+          `open the firewall of ${node}, or let the network pass that address (docs/guides/clouds.md); ${SWITCH_OFF}`,
       );
 }
 

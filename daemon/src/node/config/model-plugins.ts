@@ -1,5 +1,5 @@
 // Lists the plugins of the model with their configurations: those that the cluster's settings need, and those under `plugins` in systole.yaml.
-import { OPERATION_TIMEOUT_MS, type PluginUse } from "@systole/core";
+import { type ClusterModel, OPERATION_TIMEOUT_MS, type PluginUse } from "@systole/core";
 import { type MembershipTimings, isRecord } from "@systole/core/ports";
 import { definedFields } from "../../kit/defined-fields.js";
 import { ARBITER_TRANSPORT } from "./arbiter.js";
@@ -276,4 +276,9 @@ function joinBrokers(
 
 function listIn(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? (value as unknown[]) : [];
+}
+
+/** Whether the provider of a cloud assigns the addresses of the cluster. */
+export function isInCloud({ plugins }: ClusterModel): boolean {
+  return plugins.some(({ use, with: given }) => use.endsWith("agent-ipaddr") && "cloud" in Object(given));
 }
