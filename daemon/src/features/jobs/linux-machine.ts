@@ -18,6 +18,7 @@ import { askDaemon } from "../../node/control/control-client.js";
 import { noteDrill } from "../../node/host/watchdog-drill.js";
 import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { declarationOf } from "../../node/problems/problems.js";
 import { startClient } from "./drill-client.js";
 import { type UpdateOrder } from "./job.js";
@@ -27,6 +28,8 @@ import { directoryOptions, logPath, recordedWorker, startDetached, type Place } 
 
 const LIMITS = { timeoutMs: 120_000, maxOutputBytes: 16 * 1024 * 1024 } as const;
 const ANSWER_MS = 5000;
+/** Longer than a node waits for its cloud. */
+const RENEW_MS = 15_000;
 const KILL_GRACE_MS = 30_000;
 const SHOWN_OUTPUT = { bytes: 1500, lines: 10 } as const;
 /** Longer values are data of agents, which no rule compares. */
@@ -104,6 +107,9 @@ async function mustRun(command: string, args: readonly string[], input?: string)
 }
 
 async function doctor(place: Place, scope: "cluster" | "node"): Promise<readonly Obstacle[]> {
+  // At rest a node asks its cloud only every few minutes, so its obstacles may be out of date.
+  if (scope === "cluster")
+    await unlessDaemonIsDown(askNodes(place.runDir, "readiness", null, { timeoutMs: RENEW_MS }));
   const options = [...(scope === "node" ? ["--node", place.node] : []), ...directoryOptions(place)];
   const { document, stderr } = await runSystole(["doctor", "--json", ...options], LIMITS);
   if (v.is(Findings, document)) return document.findings.filter((one) => !declarationOf(one).permitsUpdate);

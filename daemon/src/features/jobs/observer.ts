@@ -47,7 +47,7 @@ async function observe(worker: Worker, order: DrillOrder, before: StatusDocument
   const client = await worker.machine.startClient(order.urls);
   const { target: url, attempts } = client;
   const watching = new AbortController();
-  const history = watchGroup(worker, order.group, watching.signal);
+  const watched = watchGroup(worker, order, watching.signal);
   const takeover = order.watchdog && timeTakeover(worker, order, watching.signal);
   let problem: string | undefined;
   try {
@@ -62,9 +62,12 @@ async function observe(worker: Worker, order: DrillOrder, before: StatusDocument
     watching.abort();
   }
   const reset = worker.job.reset && { ...worker.job.reset, takeoverAfterMs: await takeover };
-  const measured = { url, ...measure(attempts, await history, order), reset };
+  const { history, doubt } = await watched;
+  const measured = { url, ...measure(attempts, history, order), reset };
   if (attempts.at(-1)?.ok !== true)
     problem ??= `${url} does not answer after the drill; see \`systole status\``;
+  if (doubt !== undefined)
+    problem ??= `${order.observer} took ${order.group} over, but clients may not have reached it: ${doubt}; remove the cause, and try again`;
   problem ??= shortcomingOf(measured, order);
   const now = ownersIn(await worker.status())[order.group] ?? "no node";
   const meanwhile = measured.takenOverBy === undefined ? "" : `was served by ${measured.takenOverBy}, and `;
@@ -72,15 +75,24 @@ async function observe(worker: Worker, order: DrillOrder, before: StatusDocument
   return { state: problem === undefined ? "done" : "failed", problem, measured, line };
 }
 
-async function watchGroup(worker: Worker, group: string, signal: AbortSignal): Promise<readonly Serving[]> {
+/** `doubt`: why an address was in doubt on the observer. The client cannot notice that, because its requests do not leave the machine then. */
+async function watchGroup(
+  worker: Worker,
+  { group, observer }: DrillOrder,
+  signal: AbortSignal,
+): Promise<{ history: readonly Serving[]; doubt: string | undefined }> {
   const history: Serving[] = [];
+  let doubt: string | undefined;
   while (!signal.aborted) {
     const status = await worker.status().catch(() => undefined);
     const node = status && ownersIn(status)[group];
     if (node !== history.at(-1)?.node) history.push({ sinceMs: worker.jobs.clock.nowMs(), node });
+    const { resources = [] } = status?.groups.find(({ key }) => key === group) ?? {};
+    if (node === observer)
+      doubt ??= resources.find(({ agent, inDoubt }) => agent === "ipaddr" && inDoubt)?.reason;
     await worker.jobs.pause(POLL_MS);
   }
-  return history;
+  return { history, doubt };
 }
 
 /** The time from the announcement of the fault until another node begins to start the group. */
