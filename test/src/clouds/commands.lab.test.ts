@@ -52,4 +52,14 @@ describeInLab("commands in a cloud", () => {
       reports: [{ result: "failed", problem: expect.stringContaining("HTTP 503") }],
     });
   });
+
+  it("need no cleanup for a drill after a move that the cloud has refused", async () => {
+    const { lab, state } = await clusterOf(TWO);
+    state.failures = 1000;
+    expect((await lab.run("alpha", "move", "web", "bravo")).code).toBe(124);
+    expect((await lab.run("alpha", "status")).stdout).not.toContain("failed once on bravo");
+    await lab.systole("alpha", "clear", "web");
+    state.failures = 0;
+    await lab.systole("alpha", "drill");
+  });
 });

@@ -245,8 +245,11 @@ function resourceRows({ resources }: Pick<Group, "resources">): readonly (Row | 
   ]);
 }
 
-function rememberedRows({ failures = [], owner }: Group): readonly Sentence[] {
-  const elsewhere = failures.filter(({ node }) => node !== owner);
+function rememberedRows({ failures = [], obstacles = [], owner }: Group): readonly Sentence[] {
+  // The failures on a node with an obstacle end with it, and its problem `cannot-serve` says what to do.
+  const elsewhere = failures.filter(
+    ({ node }) => node !== owner && !obstacles.some((one) => one.node === node),
+  );
   return elsewhere.map((one) => ({
     text: rememberedOn(one),
     indent: "    ",
