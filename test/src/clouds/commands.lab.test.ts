@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { formCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { TWO } from "../lab-kit/machine-files.js";
+import { THREE, TWO } from "../lab-kit/machine-files.js";
 import { FLOATING_IP } from "./hetzner.js";
 import { LabCloud } from "./lab-cloud.js";
 import { hetznerIn } from "./lab-hetzner.js";
@@ -61,5 +61,12 @@ describeInLab("commands in a cloud", () => {
     await lab.systole("alpha", "clear", "web");
     state.failures = 0;
     await lab.systole("alpha", "drill");
+  });
+
+  it("let one node after the other leave", async () => {
+    const { lab } = await clusterOf(THREE);
+    await lab.systole("alpha", "leave", "--yes");
+    expect(await lab.run("bravo", "leave", "--yes")).toMatchObject({ code: 0 });
+    await lab.systole("charlie", "leave", "--yes", "--force");
   });
 });

@@ -14,7 +14,7 @@ import { takenUnits } from "../../node/host/taken-units.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { copiesOf, isIndispensable } from "./copies.js";
-import { statusOf } from "./edit-members.js";
+import { askOwnDaemon, statusOf } from "./edit-members.js";
 import { giveBack, type GiveBackOptions } from "./give-back.js";
 import { NewNode } from "./new-node.js";
 import type { NodesQuestion } from "./nodes-service.js";
@@ -41,7 +41,7 @@ export function leave(options: LeaveOptions, shown: Terminal): Promise<number> {
       );
     if (!hasDaemon && !hasLeft && !existsSync(join(haDir, "systole.yaml")))
       return { changed: false, sentences: ["This machine is not a node of a cluster."] };
-    const status = hasDaemon && !hasLeft ? await statusOf(runDir) : undefined;
+    const status = hasDaemon && !hasLeft ? await statusAfterLeaves(runDir) : undefined;
     const obstacle = hasLeft ? undefined : (whyToStay(status) ?? (await whyDataStays(status, runDir)));
     if (obstacle !== undefined && !force) throw new Error(`nothing was changed: ${obstacle}`);
     const question = questionFor(status, await takenUnits(stateDir));
@@ -56,6 +56,12 @@ export function leave(options: LeaveOptions, shown: Terminal): Promise<number> {
     }
     return { changed: true, sentences: [`${status?.node ?? "This machine"} has left. ${told}`] };
   });
+}
+
+/** This node may still be deleting one that has just left. A daemon of an earlier release refuses the question. */
+async function statusAfterLeaves(runDir: string): Promise<StatusDocument> {
+  await askOwnDaemon(runDir, { ask: "await-leaves" }).catch(() => undefined);
+  return statusOf(runDir);
 }
 
 /** What `--force` overrides. Without a status no daemon runs. The peer that deletes this node checks the quorum. */

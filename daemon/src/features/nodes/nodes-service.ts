@@ -2,7 +2,7 @@
 import { networkInterfaces } from "node:os";
 import { isIP, isIPv6 } from "node:net";
 import type { ClusterModel } from "@systole/core";
-import { errorText } from "@systole/core/ports";
+import { errorText, Mutex } from "@systole/core/ports";
 import * as v from "valibot";
 import { runSystole } from "../../kit/run-systole.js";
 import { pause } from "../../kit/until-interrupted.js";
@@ -35,11 +35,16 @@ const Question = v.variant("ask", [
   v.object({ ask: v.literal("vacate"), node: v.string() }),
   /** Deletes the calling node, within `timeout` seconds. Answered with an `Answer`. */
   v.object({ ask: v.literal("leave"), timeout: v.number() }),
+  /** Answered when this node has finished deleting the nodes that have asked to leave. */
+  v.object({ ask: v.literal("await-leaves") }),
   /** Answered with a sentence. */
   v.object({ ask: v.literal("quorum") }),
 ]);
 export type NodesQuestion = v.InferOutput<typeof Question>;
 export type Invited = Invitation & { readonly changed: boolean };
+
+/** `systole leave` ends before its peer has deleted the node. Until then, that node would count as a member that is not heard. */
+const leaves = new Mutex();
 
 export const nodesService: Service<NodesQuestion> = {
   input: Question,
@@ -53,7 +58,8 @@ export const nodesService: Service<NodesQuestion> = {
     if (question.ask === "has-joined") return receptionOf(context).admission.hasJoined(question.node);
     if (question.ask === "revoke") return receptionOf(context).invitations.revoke();
     if (question.ask === "quorum") return promiseOf(context);
-    if (question.ask === "leave") return deleteCaller(question.timeout, context);
+    if (question.ask === "leave") return leaves.run(() => deleteCaller(question.timeout, context));
+    if (question.ask === "await-leaves") return leaves.idle().then(() => null);
     if (question.ask === "vacate") {
       const change = { kind: "members", members: { keys: { [question.node]: [] } } } as const;
       return context.handle.request({ kind: "record", change, recordOnly: true }, context.signal);
