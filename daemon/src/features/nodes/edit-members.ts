@@ -7,6 +7,7 @@ import { type NodeAnswer, unansweredAmong, unansweredSentences } from "../../nod
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import { type OperateOptions, printResult, requestOperation } from "../../node/control/operate.js";
+import { whyNoMachine } from "../../node/control/policy-request.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
@@ -107,7 +108,8 @@ export function replaceNode(written: string, options: InviteOptions, terminal: T
     const state = members.find((node) => node.name === name)?.state;
     if (state === undefined)
       throw new Error(
-        `there is no node ${name}; the nodes are ${members.map((node) => node.name).join(", ")}`,
+        whyNoMachine(name, nodes) ??
+          `there is no node ${name}; the nodes are ${members.map((node) => node.name).join(", ")}`,
       );
     if (state !== "dead")
       throw new Error(

@@ -12,10 +12,24 @@ interface Refusal {
 /** The request to the policy for an operation, or a message that says why it is refused. */
 export function policyRequest(
   operation: RecordOperation | RoutineOperation,
-  status: Pick<ClusterStatus, "self" | "policy" | "replication">,
+  status: Pick<ClusterStatus, "self" | "nodes" | "policy" | "replication">,
 ): OperatorRequest | Refusal {
+  const named =
+    operation.command === "move" ? operation.to : "node" in operation ? operation.node : undefined;
+  const refused = whyNoMachine(named, status.nodes);
+  if (refused !== undefined) return { refused };
   const request = requestOf(operation, status);
   return "refused" in request ? request : withSwitchovers(request, status);
+}
+
+/** Why a command for a machine cannot be for the member `name`. Undefined: it is not the arbiter. */
+export function whyNoMachine(
+  name: string | undefined,
+  nodes: readonly Pick<ClusterStatus["nodes"][number], "name" | "kind">[],
+): string | undefined {
+  if (!nodes.some((node) => node.kind === "arbiter" && node.name === name?.toLowerCase())) return undefined;
+  const machines = nodes.flatMap((node) => (node.kind === "normal" ? node.name : []));
+  return `${name} is an arbiter, which only votes and runs no group; name one of ${machines.join(", ")}`;
 }
 
 function requestOf(
