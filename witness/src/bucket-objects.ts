@@ -168,9 +168,14 @@ function elementOf(xml: string, name: string): string | undefined {
   return [...xml.matchAll(/<(\w{1,20})>([ -;=-~]{1,200})<\//g)].find(([, tag]) => tag === name)?.[2];
 }
 
+/** What the versions of OpenSSL say of an answer in plain text. */
+const NOT_TLS = /wrong version number|packet length too long/;
+
 /** An error of `fetch` has the reason in its `cause`. */
 function causeOf(error: unknown): string {
   const text = errorText(error instanceof Error ? (error.cause ?? error) : error);
+  if (NOT_TLS.test(text))
+    return "the server does not speak TLS on that port; correct the port, or begin the endpoint with http://";
   return /self.signed|unable to (verify|get)/.test(text)
     ? `${text.split(";")[0]}; \`ca\` names an authority of one's own`
     : text;

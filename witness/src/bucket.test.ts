@@ -1,6 +1,9 @@
 // Tests what the client of a bucket sends, and what it makes of the answers of S3 servers.
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import type { Clock } from "@systole/sdk";
-import { beforeEach, expect, it } from "vitest";
+import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { BucketClient, parseBucketUrl } from "./bucket.js";
 import { FakeBucket, s3Error } from "./testing/fake-bucket.js";
 
@@ -132,4 +135,13 @@ it.each([
     reason: expect.stringContaining(reason),
   });
   expect(server.requests.filter(({ method }) => method !== "GET")).toEqual([]);
+});
+
+it("says that an endpoint with https:// is a port of plain HTTP", async () => {
+  const plain = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void plain.close());
+  await once(plain, "listening");
+  const url = `s3://votes?endpoint=https://127.0.0.1:${(plain.address() as AddressInfo).port}`;
+  const client = new BucketClient({ url, cluster: "web", key: "ID:secret", clock, ttlMs: 30_000 });
+  await expect(client.hasRecord(signal)).rejects.toThrow(/does not speak TLS.*http:\/\//);
 });
