@@ -42,6 +42,13 @@ describe("the edit witness", () => {
     ]);
   });
 
+  it.each(["", " if it reaches that host"])("deletes the comment that a node serves alone%s", (more) => {
+    const majority = "{ use: quorum-majority, with: { tieBreaker: lowest, twoNodes: serve } }";
+    const plugins = `plugins:\n  - ${majority} # either of two nodes serves alone${more}\n`;
+    expect(after(`${plugins}quorum: [majority]\n`)).not.toContain("#");
+    expect(after(`${plugins}  - { use: cloud-aws }\nquorum: [majority]\n`)).not.toContain("#");
+  });
+
   it("keeps the other options of the majority, and a ping quorum that is in use", () => {
     const majority = "  - use: quorum-majority\n    with: { waitForAll: true, twoNodes: { quorum: ping } }\n";
     expect(parse(after(`plugins:\n${PING}${majority}quorum: [ping]`))).toEqual({

@@ -52,6 +52,8 @@ interface Settings {
 
 const MAJORITY = "quorum-majority";
 const WITNESS = "quorum-witness";
+/** The comment of `systole init` on `twoNodes`. */
+const SERVES_ALONE = "either of two nodes serves alone";
 
 function addMajority(document: Document): void {
   if (quorumsIn(document).length > 0) return;
@@ -80,6 +82,8 @@ function addWitness(document: Document, edit: v.InferOutput<typeof WitnessEdit>,
   const others = quorumsIn(document).filter((name) => name !== "witness");
   const { twoNodes } = optionsOf(document, MAJORITY);
   document.deleteIn(["plugins", positionOf(document, MAJORITY), "with", "twoNodes"]);
+  const entry = document.getIn(["plugins", positionOf(document, MAJORITY)]);
+  if (isMap(entry) && entry.comment?.includes(SERVES_ALONE) === true) entry.comment = null;
   const ping = positionOf(document, "quorum-ping");
   if (isSameData(twoNodes, { quorum: "ping" }) && !others.includes("ping") && ping !== -1)
     document.deleteIn(["plugins", ping]);
