@@ -2,7 +2,6 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { SecretKey } from "@systole/auth-sealed/keys";
 import type { ClusterModel } from "@systole/core";
 import { replaceFile } from "@systole/core/files";
@@ -15,7 +14,7 @@ import { errorsAmong } from "../../node/config/problem.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { ARBITER_NAME, type ArbiterYaml } from "../../node/config/systole-yaml/arbiter-schema.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
-import { ownStatus } from "../../node/control/control-client.js";
+import { untilVoting } from "../../node/control/until-voting.js";
 import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { keyDirectoryOf, keyText } from "../../node/reconfigure/member-keys.js";
 import { type ChangeOptions, type FileChange, loadFileChange } from "../resources/index.js";
@@ -32,7 +31,6 @@ const SECRET_FILE = "secret";
 /** The keys of so many nodes fit into a variable of Lambda. The arbiter learns the others from the cluster. */
 const MAX_FIRST_NODES = 16;
 const CALL_MS = 15_000;
-const LOOK_EVERY_MS = 250;
 
 const DEPLOY: Readonly<Record<InitOptions["on"], (title: string) => readonly string[]>> = {
   workers: (title) => [
@@ -99,7 +97,7 @@ export async function addArbiter(
     if (before !== undefined && before.publicKey !== secret.publicKey)
       throw new Error(`the cluster has another arbiter; \`systole node delete ${before.name}\` removes it`);
     const text = withArbiter(change.text, secret, url);
-    if (text === change.text) return { ...(await untilItVotes(secret.name, options)), changed: false };
+    if (text === change.text) return { ...(await outcomeOf(secret.name, options)), changed: false };
     await modelWith(change, text);
     const absent = change.status.nodes.find(({ kind, state }) => kind === "normal" && state !== "active");
     if (absent !== undefined)
@@ -107,7 +105,7 @@ export async function addArbiter(
     await expectAnswer(url, secret, change.status.node);
     await replaceFile(join(change.haDirectory, keyFileOf(secret)), `${secret.callKey}\n`, { mode: 0o600 });
     const applied = await change.apply(text, [], true);
-    return applied.ok ? { ...(await untilItVotes(secret.name, options)), changed: true } : applied;
+    return applied.ok ? { ...(await outcomeOf(secret.name, options)), changed: true } : applied;
   });
 }
 
@@ -163,17 +161,14 @@ async function expectAnswer(url: string, { calls, callKey }: ArbiterSecret, from
   );
 }
 
-async function untilItVotes(name: string, { runDir, timeout }: AddOptions): Promise<Answer> {
-  const limit = timeLimit(timeout * 1000);
-  let why = "";
-  while (!limit.aborted) {
-    const { agreement, nodes, stable } = (await ownStatus(runDir)).status;
-    const isHeard = nodes.some((node) => node.name === name && node.state === "active");
-    if (isHeard && stable && agreement?.voters.includes(name) === true)
-      return { ok: true, reason: `${name} votes now; keep its folder secret, or delete it` };
-    why = isHeard ? (agreement?.why ?? "the cluster is not at rest") : "it is not heard";
-    await pause(LOOK_EVERY_MS);
-  }
+async function outcomeOf(name: string, { runDir, timeout }: AddOptions): Promise<Answer> {
+  const why = await untilVoting(runDir, timeout * 1000, ({ agreement, nodes, stable }) => {
+    if (!nodes.some((node) => node.name === name && node.state === "active")) return "it is not heard";
+    if (stable && agreement?.voters.includes(name) === true) return undefined;
+    return agreement?.why ?? "the cluster is not at rest";
+  });
+  if (why === undefined)
+    return { ok: true, reason: `${name} votes now; keep its folder secret, or delete it` };
   const reason = `${name} is in the configuration, but does not vote yet: ${why}; see \`systole status\`, or run \`systole node delete ${name}\``;
   return { ok: false, reason, mayStillHappen: true };
 }

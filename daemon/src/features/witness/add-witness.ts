@@ -9,8 +9,8 @@ import { bucketName, isBucketUrl, parseBucketUrl } from "@systole/witness/bucket
 import * as v from "valibot";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
-import { askReading } from "../../node/control/control-client.js";
 import { printResult, type OperateOptions } from "../../node/control/operate.js";
+import { untilVoting } from "../../node/control/until-voting.js";
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor } from "../../node/peers/secret-box.js";
@@ -30,7 +30,6 @@ export interface AddWitnessOptions extends OperateOptions, BucketOptions {
 
 const KEY = /^[!-~]{32,1024}$/;
 const VOTING_MS = 15_000;
-const LOOK_EVERY_MS = 200;
 
 export async function addWitness(
   written: string,
@@ -140,7 +139,9 @@ async function add(
     if (!answer.ok) return answer;
     const changed = answer.changed === true || [...stored.values()].includes(true);
     const names = [...nodes.keys()].toSorted().join(", ");
-    const late = changed ? await untilVoting(runDir, nodes.size) : undefined;
+    const late = changed
+      ? await untilVoting(runDir, VOTING_MS, (status) => whatIsMissing(status, nodes.size))
+      : undefined;
     return {
       ok: true,
       reason: `${nameOf(url)} breaks ties of ${names} ${changed ? "now" : "already"}${late === undefined ? "" : `; ${late}`}`,
@@ -155,23 +156,7 @@ async function add(
   }
 }
 
-/**
- * Waits until the witness votes on the record and each replicated service relies on that, because the operator's next step may be to switch a machine off.
- * After `VOTING_MS` it gives up, and resolves to a sentence about what is missing.
- */
-async function untilVoting(runDir: string, nodeCount: number): Promise<string | undefined> {
-  const endMs = performance.now() + VOTING_MS;
-  for (;;) {
-    const answer = await unlessDaemonIsDown(
-      askReading(runDir, { command: "status" }, { timeoutMs: VOTING_MS }),
-    );
-    if (answer?.ok !== true || answer.status === undefined) return undefined;
-    const missing = whatIsMissing(answer.status, nodeCount);
-    if (missing === undefined || performance.now() > endMs) return missing;
-    await pause(LOOK_EVERY_MS);
-  }
-}
-
+/** The witness must vote on the record, and each replicated service must rely on that. */
 function whatIsMissing(
   { agreement, replication = [] }: StatusDocument,
   nodeCount: number,
