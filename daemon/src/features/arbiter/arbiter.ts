@@ -19,6 +19,7 @@ import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { keyDirectoryOf, keyText } from "../../node/reconfigure/member-keys.js";
 import { type ChangeOptions, type FileChange, loadFileChange } from "../resources/index.js";
 import { type ArbiterSecret, SECRET_NAME, secretIn, secretText } from "./deployed.js";
+import { type Identity, keyFileOf } from "./key-file.js";
 
 export interface InitOptions extends Omit<ChangeOptions, "timeout"> {
   readonly on: "workers" | "lambda";
@@ -107,13 +108,6 @@ export async function addArbiter(
     const applied = await change.apply(text, [], true);
     return applied.ok ? { ...(await outcomeOf(secret.name, options)), changed: true } : applied;
   });
-}
-
-type Identity = Pick<ArbiterSecret, "name" | "publicKey">;
-
-/** Another arbiter has another file, so that no node keeps the key of a former one. */
-function keyFileOf({ name, publicKey }: Identity): string {
-  return `${name}-${Buffer.from(publicKey, "base64").toString("hex", 0, 4)}.key`;
 }
 
 function withArbiter(text: string, identity: Identity, url: string): string {

@@ -1,6 +1,7 @@
 // An arbiter joins a cluster of `init` and `join` from the folder that `systole arbiter init` writes, and stays a member through faults and changes.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { HolderLog } from "../../lab-kit/address-holders.js";
+import { resultOf, startWitness } from "../../lab-kit/cluster-commands.js";
 import { editConfiguration, joinCluster } from "../../lab-kit/init-and-join.js";
 import { Lab } from "../../lab-kit/lab.js";
 import { WEB } from "../../lab-kit/machine-files.js";
@@ -16,10 +17,11 @@ let lab: Lab;
 let arbiter: DeployedArbiter;
 let holders: HolderLog;
 
-function open(cloud: Cloud): void {
+function open(cloud: Cloud, prepare?: () => Promise<void>): void {
   beforeAll(async () => {
     lab = await Lab.open({ members: PAIR });
     holders = lab.watch(ADDRESS, 20);
+    await prepare?.();
     arbiter = await addArbiter(lab, cloud);
   }, 300_000);
   afterAll(() => lab.close());
@@ -74,6 +76,29 @@ function faults(): void {
 describe("on Lambda", { timeout: 180_000 }, () => {
   open("lambda");
   faults();
+});
+
+describe("beside a witness", { timeout: 180_000 }, () => {
+  open("lambda", async () => {
+    const { url, key } = await startWitness(lab, 10);
+    const added = await resultOf(lab.node("alpha"), ["witness", "add", url, "--cluster", "shop"], key);
+    expect(added).toMatchObject({ code: 0 });
+  });
+  faults();
+
+  it("leaves its vote to the witness when it is deleted, and its key on no node", async () => {
+    const keyFiles = async (): Promise<number> => {
+      const lists = await Promise.all(PAIR.map((name) => lab.node(name).host.must(["ls", "/etc/ha.d"])));
+      return lists.filter((list) => /arbiter-\w+\.key/.test(list)).length;
+    };
+    expect(await keyFiles()).toBe(2);
+    await lab.systole("alpha", "node", "delete", "arbiter");
+    await lab.until("the key to be deleted", async () => (await keyFiles()) === 0);
+    await lab.until("the witness to vote", async () => {
+      const { voters = [] } = (await lab.status("alpha"))?.agreement ?? {};
+      return voters.length === 3 && !voters.includes("arbiter");
+    });
+  });
 });
 
 describe.runIf(hasWorkerd)("on Workers", { timeout: 300_000 }, () => {
