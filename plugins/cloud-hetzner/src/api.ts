@@ -109,6 +109,10 @@ export class HetznerApi implements PowerSwitch {
     return this.testToken(server, signal);
   }
 
+  credentials(): Promise<string> {
+    return this.init.token();
+  }
+
   /** `off` cuts the power without a shutdown. */
   async setPower(server: string, power: "on" | "off", signal: AbortSignal): Promise<undefined> {
     await this.act(`/servers/${server}/actions/power${power}`, signal);

@@ -23,11 +23,15 @@ export interface PowerSwitch {
   getPower(machine: string, signal: AbortSignal): Promise<Power>;
   /** Rejects if `setPower` would. Changes nothing. */
   testPower(machine: string, signal: AbortSignal): Promise<void>;
+  /** A text that changes with the credentials. A test with others no longer counts. */
+  credentials?(): Promise<string>;
 }
 
 export class PowerDevice implements FenceDevice {
   /** By node: until when it counts as on. */
   private readonly onUntilMs = new Map<string, number>();
+  /** Those with which `onUntilMs` was found. */
+  private credentials: string | undefined;
 
   constructor(
     private readonly machines: Machines,
@@ -35,7 +39,7 @@ export class PowerDevice implements FenceDevice {
     private readonly clock: Clock,
     /** Pause between two requests for the state of a machine. */
     private readonly lookEveryMs: number,
-    /** `status` repeats the answer `on` for so long, or until the next action. Every node asks about every peer each minute. */
+    /** `status` repeats the answer `on` for so long, or until the next action or other credentials. Every node asks about every peer each minute. */
     private readonly rememberMs: number = 0,
   ) {}
 
@@ -57,9 +61,13 @@ export class PowerDevice implements FenceDevice {
 
   /** A machine that may not be switched counts as unknown, so that `problem` is asked. */
   async status(node: string, signal: AbortSignal): Promise<"on" | "off" | "unknown"> {
+    const credentials = await this.power.credentials?.().catch(() => undefined);
+    if (credentials !== this.credentials) this.onUntilMs.clear();
+    this.credentials = credentials;
     if (this.clock.nowMs() < (this.onUntilMs.get(node) ?? -Infinity)) return "on";
     const power = await this.examine(node, signal).catch(() => undefined);
-    if (power === "on") this.onUntilMs.set(node, this.clock.nowMs() + this.rememberMs);
+    if (power === "on" && credentials === this.credentials)
+      this.onUntilMs.set(node, this.clock.nowMs() + this.rememberMs);
     return power === "on" || power === "off" ? power : "unknown";
   }
 
