@@ -60,7 +60,12 @@ export class ClusterMachines implements Machines, Startable {
   }
 
   async idOf(node: string, signal: AbortSignal): Promise<string> {
-    if (node === this.cluster.view().node) return (this.#ownId ??= await this.askOwnId(signal));
+    if (node === this.cluster.view().node)
+      return this.#own(signal).catch((error: unknown) => {
+        // While the metadata service is down, the id that an earlier daemon has recorded must do.
+        const recorded = CloudError.failureOf(error) === "refused" ? undefined : this.#recorded(node);
+        return recorded ?? Promise.reject(error);
+      });
     const id = this.#recorded(node);
     if (id !== undefined) return id;
     throw new CloudError(
@@ -73,6 +78,10 @@ export class ClusterMachines implements Machines, Startable {
     return this.nodes().find((node) => this.#recorded(node) === id);
   }
 
+  async #own(signal: AbortSignal): Promise<string> {
+    return (this.#ownId ??= await this.askOwnId(signal));
+  }
+
   #recorded(node: string): string | undefined {
     return this.attributes.view().forever[node]?.[ATTRIBUTE];
   }
@@ -82,7 +91,7 @@ export class ClusterMachines implements Machines, Startable {
       await pause(this.clock, pauseMs, signal);
       if (signal.aborted) return;
       const { node } = this.cluster.view();
-      const value = await this.idOf(node, signal).catch(() => undefined);
+      const value = await this.#own(signal).catch(() => undefined);
       if (value !== undefined && value !== this.#recorded(node))
         await this.attributes.write({ node, lifetime: "forever", name: ATTRIBUTE, value }, signal);
     }
