@@ -12,6 +12,7 @@ import {
   scopedAddress,
 } from "@systole/sdk";
 import { announcementKey, type Announcements } from "./announcements.js";
+import { isInNetwork } from "@systole/sdk/cloud";
 import { Batches, groupBy } from "./batches.js";
 import { type Forwarding, parseElements, remainingMs, type Silence } from "./handover-rules.js";
 import { HandoverTables, indexOf, planChanges, readTables } from "./handover-tables.js";
@@ -21,7 +22,6 @@ import {
   type CheckedAddress,
   type IpAddress,
   parseIp,
-  sameNetwork,
   withoutZone,
 } from "./ip-address.js";
 import { addressFailed, interfaceNotFound } from "./network-errors.js";
@@ -223,7 +223,7 @@ export class LinuxHandover implements AddressHandover {
         one.interface === name &&
         one.family === ip.family &&
         one.address !== address &&
-        (isLinkLocal(one.address) || sameNetwork(one.address, address, one.prefixLength)),
+        (isLinkLocal(one.address) || isInNetwork(address, `${one.address}/${one.prefixLength}`)),
     );
     if (other !== undefined) return other.address;
     throw addressFailed(

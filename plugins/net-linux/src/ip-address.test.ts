@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { canonicalIp, formatIp, parseIp, sameNetwork } from "./ip-address.js";
+import { canonicalIp, formatIp, parseIp } from "./ip-address.js";
 
 describe("IP addresses as text and bytes", () => {
   it.each([
@@ -31,13 +31,4 @@ describe("IP addresses as text and bytes", () => {
       expect(parseIp(text)).toBeUndefined();
     },
   );
-
-  it("compares the first bits of two addresses", () => {
-    expect(sameNetwork("10.0.0.1", "10.0.0.254", 24)).toBe(true);
-    expect(sameNetwork("10.0.0.1", "10.0.0.129", 25)).toBe(false);
-    expect(sameNetwork("10.0.0.1", "11.0.0.1", 0)).toBe(true);
-    expect(sameNetwork("10.0.0.1", "10.0.0.2", 32)).toBe(false);
-    expect(sameNetwork("fd00::1", "fd00::2", 64)).toBe(true);
-    expect(sameNetwork("10.0.0.1", "fd00::2", 0)).toBe(false);
-  });
 });

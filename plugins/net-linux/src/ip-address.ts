@@ -70,13 +70,6 @@ export function zoneOf(address: string): string | undefined {
   return address.includes("%") ? address.slice(address.indexOf("%") + 1) : undefined;
 }
 
-/** Whether both addresses have the same first `prefixLength` bits. */
-export function sameNetwork(a: string, b: string, prefixLength: number): boolean {
-  const [left, right] = [parseIp(a), parseIp(b)];
-  if (left === undefined || right === undefined || left.family !== right.family) return false;
-  return commonBits(left.bytes, right.bytes) >= Math.min(prefixLength, left.bytes.length * 8);
-}
-
 /** How many leading bits are equal. */
 export function commonBits(a: Buffer, b: Buffer): number {
   const at = a.findIndex((byte, index) => byte !== b[index]);

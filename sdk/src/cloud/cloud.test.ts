@@ -13,6 +13,9 @@ it.each([
   ["2001:db8:0:1::5", "2001:db8:0:1::/64", true],
   ["2001:db8::5", "2001:db8:0:1::/64", false],
   ["2001:0db8:0:1:0:0:0:5", "2001:db8:0:1::/64", true],
+  ["10.0.0.129", "10.0.0.1/25", false],
+  ["10.0.0.254", "10.0.0.1/24", true],
+  ["11.0.0.1", "10.0.0.1/0", true],
   ["::1", "0.0.0.0/0", false],
 ])("%s in %s: %s", (address, network, expected) => {
   expect(isInNetwork(address, network)).toBe(expected);
