@@ -72,6 +72,8 @@ function installed(name, from) {
 
 /** Directories of an npm package that nobody needs to run it. Only at its top: further down, code can have such names. */
 const UNUSED_DIRECTORIES = /^(tests?|__tests__|benchmarks?|examples?|docs?|\.github)$/;
+/** Node.js loads `dist-cjs` of the packages of AWS's SDK. The other folders are for bundlers and compilers. */
+const NOT_FOR_NODE = /\/node_modules\/@(aws-sdk|smithy)\/[^/]+\/dist-(es|types)$/;
 const USED_FILES = /\.([cm]?js|json|node)$|^(licen[cs]e|notice|copying)/i;
 
 /** Whether a file or directory of an npm package is needed to run it or to pass it on. `path` is relative to the package. */
@@ -102,7 +104,8 @@ function copyNeeds(directory, done) {
     done.add(found);
     cpSync(found, join(target, placeOf(found)), {
       recursive: true,
-      filter: (path) => isUsed(relative(found, path), statSync(path).isDirectory()),
+      filter: (path) =>
+        !NOT_FOR_NODE.test(path) && isUsed(relative(found, path), statSync(path).isDirectory()),
     });
     copyNeeds(found, done);
   }
