@@ -171,9 +171,8 @@ function elementOf(xml: string, name: string): string | undefined {
 /** What the versions of OpenSSL say of an answer in plain text. */
 const NOT_TLS = /wrong version number|packet length too long/;
 
-/** An error of `fetch` has the reason in its `cause`. */
 function causeOf(error: unknown): string {
-  const text = errorText(error instanceof Error ? (error.cause ?? error) : error);
+  const text = errorText(error);
   if (NOT_TLS.test(text))
     return "the server does not speak TLS on that port; correct the port, or begin the endpoint with http://";
   return /self.signed|unable to (verify|get)/.test(text)

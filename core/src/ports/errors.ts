@@ -121,6 +121,8 @@ export function errorText(thrown: unknown): string {
   // As of a host none of whose addresses could be reached.
   if (thrown instanceof AggregateError && thrown.message === "")
     return thrown.errors.map(errorText).join("; ");
+  if (thrown instanceof TypeError && thrown.message === "fetch failed" && thrown.cause !== undefined)
+    return errorText(thrown.cause);
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
 

@@ -70,7 +70,7 @@ export class Rest {
     } catch (error) {
       const cause = (error as { cause?: { code?: string } } | undefined)?.cause;
       const failure = NOT_CONNECTED.test(cause?.code ?? "") ? "unavailable" : "unknown";
-      return { ok: false, failure, reason: `no answer (${errorText(cause ?? error)})` };
+      return { ok: false, failure, reason: `no answer (${errorText(error)})` };
     }
   }
 }

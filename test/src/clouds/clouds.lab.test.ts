@@ -97,6 +97,7 @@ describeInLab("a cluster in a cloud", () => {
       cloud.health = health;
       const move = await lab.run("alpha", "move", "web", "bravo");
       expect(move).toMatchObject({ code: 1, stderr: expect.stringMatching(/HTTP 503|no answer/) });
+      expect((await lab.run("alpha", "move", "web")).code).toBe(1);
       expect((await lab.run("alpha", "node", "standby")).code).toBe(1);
       await lab.systole("alpha", "restart-daemon");
       await pause(10_000);

@@ -57,7 +57,7 @@ describeInLab("commands in a cloud", () => {
     const { lab, state } = await clusterOf(TWO);
     state.failures = 1000;
     expect((await lab.run("alpha", "move", "web", "bravo")).code).toBe(124);
-    expect((await lab.run("alpha", "status")).stdout).not.toContain("failed once on bravo");
+    expect((await lab.run("alpha", "status")).stdout).not.toContain("systole cleanup");
     await lab.systole("alpha", "clear", "web");
     state.failures = 0;
     await lab.systole("alpha", "drill");

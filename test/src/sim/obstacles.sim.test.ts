@@ -85,6 +85,8 @@ describe.each(Object.entries(POLICIES))("an obstacle with policy %s", (_, boot) 
       obstruct(cluster, name);
       expect(settlesOn(cluster)).toBe("alpha");
     }
+    const id = cluster.move("alpha", "web", "bravo");
+    expect([settlesOn(cluster), cluster.answers.get(id)?.ok]).toEqual(["alpha", false]);
     obstruct(cluster, "charlie", false);
     expect(settlesOn(cluster)).toBe("charlie");
   });

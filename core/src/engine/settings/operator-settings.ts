@@ -385,7 +385,11 @@ export function obstacleTo(change: RecordChange, changed: Changed): string | und
   const standing = state.nodes.find(({ name }) => name === node)?.standing;
   // A node that is joining will be able to take the group soon.
   if (standing === "standby" && record.modes[node] === undefined) return undefined;
-  const why = whyNotPlaced(rules, state, group, node);
+  // Placement takes such a node as a last resort, but the group would gain nothing there.
+  const obstacle = state.obstacles?.find((one) => one.group === group && one.node === node);
+  const isThere = state.running.some((one) => one.group === group && one.node === node);
+  const unfit = obstacle && !isThere ? cannotServe(node, obstacle.reason).text : undefined;
+  const why = whyNotPlaced(rules, state, group, node) ?? unfit;
   if (why === undefined) return undefined;
   return (
     whyItStays(changed, { group }) ??

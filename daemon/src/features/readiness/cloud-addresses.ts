@@ -2,13 +2,10 @@
 // every few minutes, because providers limit the rate of calls.
 import { type ClusterModel, specOf } from "@systole/core";
 import type { OperatorRequest, ResourceSpec } from "@systole/core/ports";
+import { isInCloud } from "../../node/config/model-plugins.js";
 import { livingPeers } from "../../node/peers/living-peers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import type { Findings, Source } from "./source.js";
-
-function isInCloud({ plugins }: ClusterModel): boolean {
-  return plugins.some(({ use, with: given }) => use.endsWith("agent-ipaddr") && "cloud" in Object(given));
-}
 
 /** Other changes of the record, such as attributes, may be frequent, and must not wait for an API. */
 export function movesInCloud(request: OperatorRequest, model: ClusterModel): boolean {

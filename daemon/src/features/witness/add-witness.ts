@@ -162,7 +162,8 @@ function whatIsMissing(
   nodeCount: number,
 ): string | undefined {
   if (agreement === undefined) return undefined;
-  if (agreement.by !== "consensus" || agreement.voters.length <= nodeCount)
+  // An odd number of nodes has no tie to break.
+  if (agreement.by !== "consensus" || (nodeCount % 2 === 0 && agreement.voters.length <= nodeCount))
     return "it does not vote on the cluster record yet; `systole record` shows why";
   const unsafe = replication.find(({ isFailoverSafe }) => !isFailoverSafe);
   return unsafe && `${unsafe.group} cannot fail over yet: ${unsafe.why}`;

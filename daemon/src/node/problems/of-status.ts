@@ -67,7 +67,7 @@ export const STATUS_PROBLEMS = {
   "resource-in-doubt": {
     text: "{node} cannot tell whether {resource} works, and leaves it as it is: {reason}",
     matters: "a failure of the resource may go unnoticed",
-    advice: "find out why its check does not succeed",
+    advice: "find out why its check does not succeed; for an address in a cloud, check the provider's API",
   },
   "cannot-serve": {
     text: "{node} {cannot} serve {groups}: {reason}",

@@ -350,13 +350,15 @@ function failureAlerts({ groups }: Situation): readonly Alert[] {
   const isServed = ({ key, copyOf = key, disabledBy }: Group): boolean =>
     served.has(copyOf) || disabledBy !== undefined;
   return groups.filter(isServed).flatMap((group) => {
-    const { key, failures = [], owner, state, why, resources } = group;
+    const { key, failures = [], obstacles = [], owner, state, why, resources } = group;
     const names = { copy: key, group: group.copyOf ?? key };
     // Other copies serve, or the group is disabled.
     if (state === "failed" && group.servedBy === undefined)
       return newAlert("copy-failed", [key], { ...names, why });
     const broken = resources.filter((resource) => resource.state === "failed");
+    // Failures end by themselves with the obstacle that has caused them.
     const nodes = failures
+      .filter(({ node }) => !obstacles.some((one) => one.node === node))
       .flatMap(({ node, exhausted }) => (exhausted && node !== owner ? node : []))
       .join(", ");
     return [
