@@ -23,6 +23,7 @@ import type { Checked, Proposal, RunningConfiguration } from "./running-configur
 /** How often a node begins to check the agreed configuration if no check finishes, and the pause between two attempts. */
 const FOLLOW_ATTEMPTS = 10;
 const FOLLOW_PAUSE_MS = 2000;
+const FIRST_START = { withinMs: 1000, everyMs: 100 } as const;
 
 interface AgreementInit {
   readonly handle: ClusterHandle;
@@ -238,13 +239,18 @@ export class Agreement {
   private async follow(recorded: Recorded): Promise<void> {
     const { handle, configuration, log, beforeFollowing } = this.init;
     const { text: agreed, rival } = recorded;
+    const isAsStarted = this.followed === undefined && agreed === configuration.agreed && rival === undefined;
     [this.followed, this.united] = [recorded, undefined];
     // This node keeps its own configuration. Its engine starts no group before it has an answer.
-    if (!this.isPossible)
-      return handle
-        .reconfigure(configuration.model, agreed)
-        .catch((error: unknown) => log.error("daemon.configuration.kept", { reason: errorText(error) }));
+    if (!this.isPossible) return this.confirm(agreed);
     await beforeFollowing(agreed);
+    if (isAsStarted && recorded === this.followed) {
+      // The groups need not wait for the examination, which then only brings this node's files up to date. Nor should it take their processor.
+      await this.confirm(agreed);
+      const endMs = performance.now() + FIRST_START.withinMs;
+      while (!handle.status().policy.stable && performance.now() < endMs)
+        await sleep(FIRST_START.everyMs, undefined, { ref: false });
+    }
     if (recorded !== this.followed) return;
     let answer = await configuration.follow(handle, agreed, rival);
     for (let attempt = 1; answer.mayStillHappen === true && attempt < FOLLOW_ATTEMPTS; attempt += 1) {
@@ -257,6 +263,14 @@ export class Agreement {
     if (answer.united?.hasConflicts === false) this.united = answer.united.text;
     // Not awaited, because the checks of a repair wait until this node has followed, or failed to.
     if (!answer.ok) void this.leaveUnlessRepaired(recorded, answer.reason);
+  }
+
+  /** Tells the engine that the running configuration stands for that text. */
+  private confirm(agreed: string): Promise<void> {
+    const { handle, configuration, log } = this.init;
+    return handle
+      .reconfigure(configuration.model, agreed)
+      .catch((error: unknown) => log.error("daemon.configuration.kept", { reason: errorText(error) }));
   }
 
   private async leaveUnlessRepaired(recorded: Recorded, reason: string): Promise<void> {
