@@ -44,7 +44,7 @@ export interface GroupSpec {
   /** The preferred node. */
   readonly home: string;
   readonly resources: readonly GroupMember[];
-  /** Its services that may run on two nodes always run on the next node too. Absent: only while its owner is missing. */
+  /** Whether its services that may run on two nodes also run on the next node. Absent: only while its owner is missing. */
   readonly warm?: boolean;
   /** Set for a copy of this group, which runs only on `home`. Absent: the group runs once, on any node. */
   readonly copyOf?: string;

@@ -68,7 +68,7 @@ async function initAndJoin(
   const address = `${CLUSTER_ADDRESS}/24`;
   await formCluster(lab, {
     init: ["--preset", "lan", "--interface", "eth0", "--address", address, "--service", service],
-    apply: `groups: { web: { resources: [${address}/eth0, ${service}], prefer: [master, cluster1], failback: auto, warm: ${isWarm} } }`,
+    apply: `groups: { web: { resources: [${address}/eth0, ${service}], prefer: [master, cluster1], failback: auto${isWarm ? ", warm: true" : ""} } }`,
   });
   const { keepaliveMs, deadAfterMs } = TIMINGS[timings];
   const addresses = [MASTER, CLUSTER1, THIRD.address].map((one) => [one, one.replace(".180.", ".181.")]);

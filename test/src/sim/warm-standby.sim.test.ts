@@ -75,8 +75,11 @@ describe.each([
     expect(cluster.view("bravo").groups[0]?.failures).toBeUndefined();
   });
 
-  it("nothing starts early after a resource that cannot run twice", () => {
-    const { cluster, warm } = started(isPlaced, { resources: [IP, DISK, NGINX], warm: true });
+  it.each([
+    ["after a resource that cannot run twice", { resources: [IP, DISK, NGINX], warm: true }],
+    ["with `warm: false`", { warm: false }],
+  ])("nothing starts early %s", (_when, web) => {
+    const { cluster, warm } = started(isPlaced, web);
     cluster.kill("alpha", true);
     cluster.run(2 * DEAD_MS, () => expect(warm()).toEqual([]));
   });

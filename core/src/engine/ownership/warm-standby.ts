@@ -15,14 +15,15 @@ export function standsBy(group: GroupClaim, facts: GroupFacts, world: World, dir
     return runner.standby.isOn && director.runBlocker(facts, world) === undefined;
   // A new daemon goes on as the last one did until it has heard its peers.
   if (!world.active || world.peers.some(isUnreported)) return runner.standby.isOn;
-  const isWanted = spec.warm === true || world.standing.missing.includes(claim.owner);
+  const isWanted = spec.warm ?? world.standing.missing.includes(claim.owner);
   return isWanted && mayRunBeside(group, director) && director.isNextInLine(facts, world);
 }
 
 /** Other groups rely on the reported state of one that they are constrained with, so its services must not run while it counts as stopped. */
 export function mayRunBeside(group: GroupClaim, director: Director): boolean {
   const { spec, runner } = group;
-  return spec.copyOf === undefined && runner.handover.services().length > 0 && !director.isConstrained(group);
+  if (spec.warm === false || spec.copyOf !== undefined) return false;
+  return runner.handover.services().length > 0 && !director.isConstrained(group);
 }
 
 function isUnreported({ state, report }: Peer): boolean {

@@ -439,6 +439,7 @@ export class Runner {
       case "prepare":
       case "release":
         (step === "warm" || step === "preheat" ? this.standby : this.handover).ended(operation, result);
+        if (step === "preheat" && result.ok && !cancelled) this.event("resource.warmed", member, {});
         if (result.ok || cancelled) return;
         if (step === "prepare" && this.handover.callsOff(member, result))
           return this.startFailed(member, result, nowMs);

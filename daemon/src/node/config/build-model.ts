@@ -113,10 +113,17 @@ function groupSpecs({ groups, resolutions, yaml }: ModelParts): readonly GroupSp
       return [withRules(member, yaml)];
     });
     const [first] = members;
-    const warm = key !== undefined && yaml.groups?.[key]?.warm === true && { warm: true };
+    const { warm } = yaml.groups?.[key ?? ""] ?? {};
     return first === undefined
       ? []
-      : [{ key: key ?? first.name, home: node.text, resources: members, ...warm }];
+      : [
+          {
+            key: key ?? first.name,
+            home: node.text,
+            resources: members,
+            ...(warm !== undefined && { warm }),
+          },
+        ];
   });
 }
 

@@ -132,7 +132,7 @@ function groupValues({
       ...(model.placement === undefined
         ? [{ key: `groups.${key}.prefer`, value: prefer === undefined ? home : preferText(prefer), from }]
         : placedGroupValues(key, systoleYaml)),
-      ...(warm === true ? [{ key: `groups.${key}.warm`, value: "true", from }] : []),
+      ...(warm === undefined ? [] : [{ key: `groups.${key}.warm`, value: String(warm), from }]),
       ...resources.map(({ name, agent }, position) => ({
         key: `groups.${key}.resources`,
         value: `${name} (${agent})`,

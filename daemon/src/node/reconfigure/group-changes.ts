@@ -174,7 +174,7 @@ function changesWithoutRestart(
       ? [`rules for monitoring and recovery of ${tuned.map(({ name }) => name).join(", ")} changed`]
       : []),
     ...handed.map(({ name }) => `handover of ${name} changed`),
-    ...(group.warm === origin.warm ? [] : [`its warm standby is now ${group.warm === true ? "on" : "off"}`]),
+    ...(group.warm === origin.warm ? [] : ["its key warm changed"]),
     ...(isPlacedOtherwise ? ["its placement rules changed"] : []),
     ...(after.placement === undefined && group.home !== origin.home
       ? [`its home node is now ${group.home}`]
