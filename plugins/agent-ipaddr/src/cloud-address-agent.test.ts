@@ -18,10 +18,12 @@ async function node(holder: string | undefined = "other") {
     reads: undefined as CloudFailure | undefined,
     writes: undefined as CloudFailure | undefined,
     assignMs: 0,
+    isSilent: false,
   };
   const cloud: Cloud = {
     async holderOf(_address, asker) {
       api.calls.push("holderOf");
+      if (api.isSilent) await new Promise(() => undefined);
       if (api.reads) throw new CloudError(api.reads, "no reading");
       return api.holder === "self" ? asker : api.holder;
     },
@@ -96,6 +98,15 @@ describe("an address in a cloud", () => {
     expect(await agent.obstacle(RESOURCE, signal)).toContain("no reading");
     await agent.stop(RESOURCE, signal);
     expect(await agent.obstacle(RESOURCE, signal)).toContain("no reading");
+  });
+
+  it("is in doubt, and then an obstacle, while its first call has no answer", async () => {
+    const { agent, api, pass, after } = await node();
+    api.isSilent = true;
+    await after(11_000, agent.start(RESOURCE, signal));
+    expect(await agent.status(RESOURCE, signal, MONITOR)).toMatchObject({ kind: "unknown" });
+    await pass(20_000);
+    expect(await agent.obstacle(RESOURCE, signal)).toContain("not answered");
   });
 
   it("ends its obstacle on the serving node before any other, whenever the API comes back", async () => {

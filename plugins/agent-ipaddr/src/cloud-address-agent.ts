@@ -56,6 +56,7 @@ const CLOUD_LIMITS = {
   tolerated: 2,
 } as const;
 
+const NO_ANSWER = "it has not answered yet";
 const RUNNING: OperationResult = { ok: true, state: "running" };
 const STOPPED: OperationResult = { ok: true, state: "stopped" };
 const IDLE: OperationResult = { ...STOPPED, idle: true };
@@ -272,7 +273,8 @@ export class CloudAddressAgent implements ResourceAgent {
   #whyUndelivered(address: string): string | undefined {
     const { state, trouble } = this.#serving.get(address)?.delivery ?? {};
     const waitedMs = this.init.clock.nowMs() - (this.#awaitedSinceMs.get(address) ?? Infinity);
-    return state === "unknown" && waitedMs >= CLOUD_LIMITS.deliveryMs ? trouble?.reason : undefined;
+    if (state !== "unknown" || waitedMs < CLOUD_LIMITS.deliveryMs) return undefined;
+    return trouble?.reason ?? NO_ANSWER;
   }
 
   /** Answers with what is known, and renews that in the background. */
@@ -289,8 +291,12 @@ export class CloudAddressAgent implements ResourceAgent {
     const { state, trouble } = delivery;
     if (state === "elsewhere" && trouble?.failure === "refused")
       return { ok: true, state: "failed", reason: notDelivered(address, delivery) };
+    // A call to an API that is silent fails only after all its attempts.
+    const isNew = this.init.clock.nowMs() - delivery.beganAtMs < CLOUD_LIMITS.startMs;
     const isSure =
-      state === "here" ? (trouble?.times ?? 0) <= CLOUD_LIMITS.tolerated : state === "unknown" && !trouble;
+      state === "here"
+        ? (trouble?.times ?? 0) <= CLOUD_LIMITS.tolerated
+        : state === "unknown" && !trouble && isNew;
     return isSure ? RUNNING : { ok: false, kind: "unknown", reason: notDelivered(address, delivery) };
   }
 
@@ -305,7 +311,7 @@ function notDelivered(address: string, { state, trouble }: Delivery): string {
     state === "elsewhere"
       ? `the cloud does not deliver ${address} here`
       : `the cloud does not say where it delivers ${address}`;
-  return `${what}: ${trouble?.reason ?? "it has not answered yet"}`;
+  return `${what}: ${trouble?.reason ?? NO_ANSWER}`;
 }
 
 /** A prefix and an interface in the configuration do not count. Undefined: the resource is no address. */

@@ -28,6 +28,7 @@ export class Delivery {
   /** The cloud has been told to assign the address, and has not certainly refused. */
   mayHaveMoved = false;
   confirmedAtMs = -Infinity;
+  readonly beganAtMs: number;
   readonly #ended = new AbortController();
   #running: Promise<void> | undefined;
   #failed = (_failure: CloudFailure): void => undefined;
@@ -35,7 +36,9 @@ export class Delivery {
   constructor(
     private readonly address: string,
     private readonly init: DeliveryInit,
-  ) {}
+  ) {
+    this.beganAtMs = init.clock.nowMs();
+  }
 
   /** Tries until the cloud confirms, or until `end`. Resolves then, at a refusal, or at any failure after `patienceMs`. */
   async ensure(patienceMs = Infinity): Promise<void> {

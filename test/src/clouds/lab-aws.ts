@@ -1,5 +1,5 @@
 // EC2 in a lab, whose machines are its instances: moto, behind a proxy that corrects it where it differs from the reference of EC2. moto lets two
-// interfaces have one address, and makes the change of a trial run of a route.
+// interfaces have one address, filters them only by their primary address, and makes the change of a trial run of a route.
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
@@ -69,7 +69,10 @@ export class LabAws implements Provider {
   }
 
   async api(request: Request): Promise<Response> {
-    const body = await request.text();
+    const body = (await request.text()).replace(
+      /&(Filter\.\d+)\.Name=addresses\.private-ip-address&\1\.Value\.1=[\d.]+/,
+      "",
+    );
     const query = new URLSearchParams(body);
     const action = query.get("Action") ?? "";
     if (request.headers.get("x-amz-security-token") !== "of-the-role") return failure(401, "AuthFailure");
@@ -80,7 +83,7 @@ export class LabAws implements Provider {
       const options = {
         socketPath: this.socketPath,
         method: "POST",
-        headers: Object.fromEntries(request.headers),
+        headers: { ...Object.fromEntries(request.headers), "content-length": body.length },
       };
       httpRequest(options, resolve).on("error", reject).end(body);
     });
