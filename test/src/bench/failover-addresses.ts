@@ -1,14 +1,9 @@
-// `npm run bench:failover -- --addresses N,...`: two nodes with many addresses, Systole and keepalived in turns. Prints what they cost at rest, how long
+// `npm run bench:failover -- --addresses N,...`: three nodes with many addresses, Systole and keepalived in turns. Prints what they cost at rest, how long
 // the last address needs after a pulled cable, and what users lose in a planned move.
 import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { cpus, release } from "node:os";
-import {
-  DEAD_MS,
-  ManyAddresses,
-  type ManyAddressesOptions,
-  NODE_ADDRESSES,
-} from "../lab-kit/many-addresses.js";
+import { DEAD_MS, ManyAddresses, type ManyAddressesOptions } from "../lab-kit/many-addresses.js";
 import { LabError, monotonicMs, pause } from "../lab-kit/wait.js";
 import { alignColumns, type BenchOptions, type Figures, figuresOf } from "./comparison.js";
 
@@ -81,7 +76,7 @@ function tableOf(columns: readonly Column[], runs: number): string {
   ])}
 Medians (min-max) of ${String(runs)}. The dead time, 3 s, counts from the last sign of life that arrived. Requests: 200 a second, each on a new connection;
 connections: up to 100 that stay open. keepalived has no command for a move, and is stopped. At rest: all processes of the serving node (memory: PSS),
-and what both nodes send.
+and what all nodes send.
 `;
 }
 
@@ -103,13 +98,13 @@ async function inLab<Result>(
 }
 
 async function restAndPullCable(lab: ManyAddresses, { implementation }: ManyAddressesOptions) {
-  const [alpha, bravo] = [lab.node("alpha"), lab.node("bravo")];
+  const alpha = lab.node("alpha");
   const guards = alpha.host.processes().filter(({ program }) => program === "systole-guard");
   const pids = [...alpha.daemonProcesses(), ...guards].map(({ pid }) => pid);
   const read = () => ({
     atMs: monotonicMs(),
     busyMs: sum(pids.map(processorMs)),
-    bytes: sentBytes(alpha.host.pid) + sentBytes(bravo.host.pid),
+    bytes: sum(lab.hosts.nodes.map(({ host }) => sentBytes(host.pid))),
   });
   const before = read();
   await pause(REST_MS);
@@ -127,7 +122,7 @@ async function restAndPullCable(lab: ManyAddresses, { implementation }: ManyAddr
 
 /** Pulls the cable. Resolves to the time from the last packet of `alpha` until `bravo` answers at the last address. */
 async function silenceUntilServed(lab: ManyAddresses): Promise<number> {
-  const filter = `ip and src host ${NODE_ADDRESSES.alpha}`;
+  const filter = `ip and src host ${lab.node("alpha").address}`;
   const words = ["tcpdump", "-Z", "root", "--immediate-mode", "-ttlnqp", "-i", "eth0", filter];
   const { stdout } = lab.node("bravo").host.spawn(words, ["ignore", "pipe", "ignore"]);
   if (stdout === null) throw new LabError("tcpdump has no output");

@@ -1,16 +1,17 @@
-// A lab in which two nodes, of Systole or keepalived, share many addresses in front of a client. `alpha` is preferred.
-// The benchmarks time both programs from their first start, so both get a finished file.
+// A lab in which three nodes, of Systole or keepalived, share many addresses in front of a client. `alpha` is preferred, and then `bravo`.
+// Systole's cluster is made by `init` and `join`; the third node gives it consensus.
 import type { ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import type { Sweep, Traffic } from "./address-users.js";
 import type { Host } from "./host.js";
+import { formCluster } from "./init-and-join.js";
 import type { LabNode } from "./lab-node.js";
 import { Lab } from "./lab.js";
-import { yamlFiles, memberLines } from "./machine-files.js";
+import { THREE } from "./machine-files.js";
 import { LabError, waitFor } from "./wait.js";
 
-type Pair = "alpha" | "bravo";
+type Name = (typeof THREE)[number];
 
 export interface ManyAddressesOptions {
   readonly implementation: "systole" | "keepalived";
@@ -24,15 +25,13 @@ export interface ManyAddressesOptions {
 }
 
 const USERS = fileURLToPath(new URL("../../dist/lab-kit/address-users.js", import.meta.url));
-export const NODE_ADDRESSES = { alpha: "10.10.180.221", bravo: "10.10.180.222" } as const;
-const PAIR: readonly Pair[] = ["alpha", "bravo"];
 const PATIENCE_MS = 120_000;
 const ADVERT_MS = 830;
-const BACKUP_PRIORITY = 100;
+const PRIORITIES = { alpha: 150, bravo: 100, charlie: 50 } as const;
 /** The silence after which the other node takes over: `deadtime`, and the master-down interval of RFC 5798. */
 export const DEAD_MS = {
   systole: 3000,
-  keepalived: ADVERT_MS * (3 + (256 - BACKUP_PRIORITY) / 256),
+  keepalived: ADVERT_MS * (3 + (256 - PRIORITIES.bravo) / 256),
 } as const;
 /** keepalived sends only this many addresses in its advertisements. */
 const ADVERTISED = 20;
@@ -73,16 +72,13 @@ export class ManyAddresses {
       ),
       ...Array.from({ length: options.ipv6 }, (_, at) => `fd20::1:${(at + 1).toString(16)}`),
     ];
-    const hosts = await Lab.withFiles({
-      nodes: NODE_ADDRESSES,
-      files: yamlFiles(systoleYaml(addresses, options)),
-    });
+    const hosts = await Lab.withFiles({ nodes: THREE });
     try {
       for (const [index, host] of [...hosts.nodes.map((node) => node.host), hosts.client].entries()) {
         const own = [`10.20.255.${String(index + 1)}/16`, `fd20::${String(index + 1)}/64 nodad`];
         await host.must(["ip", "-batch", "-"], own.map((one) => `address add dev eth0 ${one}\n`).join(""));
       }
-      for (const [index, name] of PAIR.entries()) {
+      for (const [index, name] of THREE.entries()) {
         const node = hosts.node(name);
         node.write([{ path: "/etc/keepalived/keepalived.conf", text: keepalivedConf(name, addresses) }]);
         node.become(options.implementation);
@@ -98,26 +94,32 @@ export class ManyAddresses {
     }
   }
 
-  node(name: Pair): LabNode {
+  node(name: Name): LabNode {
     return this.hosts.node(name);
   }
 
   /** Resolves when `alpha` answers at all addresses, and the cluster is at rest. */
   async start(): Promise<void> {
-    for (const name of PAIR) await this.node(name).start();
+    const { implementation, deadMs = DEAD_MS.systole } = this.options;
+    if (implementation === "keepalived") for (const name of THREE) await this.node(name).start();
+    else
+      await formCluster(this.hosts, {
+        settings: `timings: { keepalive: 500ms, deadtime: ${String(deadMs)}ms }`,
+        apply: groupsYaml(this.addresses, this.options),
+      });
     await this.untilHolds("alpha", this.addresses.length);
-    if (this.options.implementation === "systole")
+    if (implementation === "systole")
       await this.until("a stable cluster", async () => (await this.hosts.status("alpha"))?.stable === true);
     await this.untilAnswers("alpha");
   }
 
   /** How many of the addresses the node has. */
-  async held(name: Pair): Promise<number> {
+  async held(name: Name): Promise<number> {
     const listed = new Set((await this.node(name).host.must(["ip", "-brief", "address"])).split(/[\s/]/u));
     return this.addresses.filter((address) => listed.has(address)).length;
   }
 
-  untilHolds(name: Pair, count: number): Promise<void> {
+  untilHolds(name: Name, count: number): Promise<void> {
     return this.until(
       `${name} to have ${String(count)} addresses`,
       async () => (await this.held(name)) === count,
@@ -125,7 +127,7 @@ export class ManyAddresses {
   }
 
   /** Resolves to the time at which the node answered at the last address, in ms since 1970. */
-  async untilAnswers(name: Pair): Promise<number> {
+  async untilAnswers(name: Name): Promise<number> {
     const { lastAtMs, unanswered } = (await this.users.answer(`sweep ${name}`)) as Sweep;
     if (unanswered > 0)
       throw new LabError(`${name} does not answer at ${String(unanswered)} addresses\n${this.hosts.logs()}`);
@@ -165,20 +167,14 @@ function withPrefix(address: string): string {
   return `${address}/${address.includes(":") ? "64" : "16"}`;
 }
 
-function systoleYaml(
-  addresses: readonly string[],
-  { asGroups, deadMs = DEAD_MS.systole }: ManyAddressesOptions,
-): string {
+function groupsYaml(addresses: readonly string[], { asGroups }: ManyAddressesOptions): string {
   const resources = addresses.map((address) => `"${withPrefix(address)}/eth0"`);
   const groups = asGroups ? resources : [resources.join(", ")];
-  return `cluster: many-addresses
-timings: { keepalive: 500ms, deadtime: ${String(deadMs)}ms, initdead: 20s }
-${memberLines(NODE_ADDRESSES)}
-groups:
+  return `groups:
 ${groups.map((list, at) => `  g${String(at)}: { prefer: [alpha, bravo], resources: [${list}] }\n`).join("")}`;
 }
 
-function keepalivedConf(node: Pair, addresses: readonly string[]): string {
+function keepalivedConf(node: Name, addresses: readonly string[]): string {
   const ipv4 = addresses.filter((address) => !address.includes(":")).slice(0, ADVERTISED);
   // The instance speaks IPv4, and must advertise an address.
   const advertised = ipv4.length > 0 ? ipv4 : ["10.20.254.1"];
@@ -192,7 +188,7 @@ vrrp_instance VI {
   state BACKUP
   interface eth0
   virtual_router_id 51
-  priority ${String(node === "alpha" ? 150 : BACKUP_PRIORITY)}
+  priority ${String(PRIORITIES[node])}
   advert_int ${String(ADVERT_MS / 1000)}
   virtual_ipaddress {
 ${lines(advertised)}  }

@@ -1,4 +1,4 @@
-// Two real daemons with a thousand addresses. The work for them must cost no sign of life, no lease and no connection.
+// Three real daemons with a thousand addresses. The work for them must cost no sign of life, no lease and no connection.
 import { expect, it, onTestFinished } from "vitest";
 import { sendSignal } from "../lab-kit/host.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
