@@ -138,12 +138,15 @@ export class AddressAgent implements ResourceAgent {
     return await answering(async () => {
       const id = await this.#identify(wanted.value);
       const host = await lookAtHost(this.#network);
-      const before = everywhere(wanted.value, host);
-      const own = before.find((held) => this.#isOfMachine(held, host));
+      const own = everywhere(wanted.value, host).find((held) => this.#isOfMachine(held, host));
       if (own !== undefined && this.#started.has(scopedAddress(own)))
         return failed("error", isMachineAddress(own));
       if (own !== undefined) return succeeded("stopped");
+      const place = this.#keeper.placeOf(id);
       await this.#keeper.stopKeeping(id);
+      // The keeper may have been restoring the address. One that has lapsed is removed too, which ends its announcements.
+      const found = everywhere(wanted.value, await lookAtHost(this.#network));
+      const before = found.length === 0 && place !== undefined ? [place] : found;
       // Only now can a reset reach the users, who then connect to the next owner at once.
       if (this.#moves?.isSilent(id) === true) await this.#endOwnConnections(id);
       for (const held of before) {

@@ -86,6 +86,17 @@ describe("a held address", () => {
     expect(await checked).toEqual(running);
   });
 
+  it("is removed by a stop that comes while it is being restored", async () => {
+    await host.clock.advanceAsync(LEASE_MS + 500);
+    host.network.steal(ADDRESS);
+    const { addresses } = host.network;
+    const add = addresses.add.bind(addresses);
+    addresses.add = (...args) => settled().then(() => add(...args));
+    host.pulse.beat();
+    expect(await agent.stop(VIP, signal)).toEqual({ ok: true, state: "stopped" });
+    expect(await held()).toBeUndefined();
+  });
+
   it("is not restored after a silence in which another node may have taken it over, and the reason is reported", async () => {
     await host.clock.advanceAsync(9000);
     host.network.steal(ADDRESS);
