@@ -11,12 +11,18 @@ import { LabError, monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 import { rulesFor, stateFor } from "../placement/situation.js";
 
 const TIMEOUT_MS = 900_000;
+const LINKS = [
+  { kind: "together" },
+  { kind: "together", score: 100 },
+  { kind: "together", by: "site" },
+  { kind: "apart" },
+] as const;
 
 interface Measures {
   readonly groups: number;
   /** Processor time of `systole check`. */
   readonly checkCpuS: number;
-  /** Processor time to place the groups when each is to be together with the next. */
+  /** Processor time to place the groups when each is bound to the next, with the slowest kind of constraint. */
   readonly chainCpuS: number;
   /** Time from the start of the daemons until all groups run. */
   readonly startS: number;
@@ -61,7 +67,7 @@ async function measure(groups: number, restMs: number): Promise<Measures> {
       nodes,
       () => lab.inject({ kind: "power-off", node: lost.name }),
     );
-    const chainCpuS = cpuOfChainS(groups);
+    const chainCpuS = Math.max(...LINKS.map((link) => cpuOfChainS(groups, link)));
     return { groups, checkCpuS, chainCpuS, startS, startCpuS, restShare, residentMb, restKbS, failoverS };
   } finally {
     process.off("SIGINT", interrupted);
@@ -93,14 +99,15 @@ async function cpuOfCheckS([node]: readonly LabNode[]): Promise<number> {
   }, 0);
 }
 
-function cpuOfChainS(groups: number): number {
+function cpuOfChainS(groups: number, link: (typeof LINKS)[number]): number {
   const names = Array.from({ length: groups }, (_, index) => `g${String(index)}`);
   const situation = {
     title: "a chain",
+    attributes: { alpha: { site: "east" }, bravo: { site: "east" }, charlie: { site: "west" } },
     groups: Object.fromEntries(names.map((name) => [name, {}])),
     constraints: names
       .slice(1)
-      .map((name, index) => ({ kind: "together", names: [`g${String(index)}`, name] }) as const),
+      .map((name, index) => ({ ...link, names: [`g${String(index)}`, name] }) as const),
   };
   const before = process.cpuUsage();
   place(rulesFor(situation), stateFor(situation));

@@ -2,16 +2,9 @@
 import { MUST_SCORE, type PlacementGroup } from "../../ports/index.js";
 import { type Index, indexOf } from "../lookups.js";
 import { because, type Reason } from "../reason.js";
-import {
-  boundTo,
-  type ColocationRule,
-  type Followers,
-  isStrictlyApart,
-  isUsable,
-  withFollowers,
-  worthOf,
-} from "./colocation.js";
+import { boundTo, type ColocationRule, isStrictlyApart, isUsable, worthOf } from "./colocation.js";
 import { beneathRoles, isMust } from "./dependencies.js";
+import { Followers } from "./followers.js";
 import { slotsInRole } from "./needs.js";
 import {
   compareScores,
@@ -60,9 +53,8 @@ export class Allocation {
     this.colocationsTo = indexOf(situation.colocations, ({ names }) => [names[1]]);
     this.groups = new Map(situation.groups.map((group) => [group.name, group]));
     this.beneathRoles = beneathRoles([...situation.colocations, ...situation.starts]);
-    this.followers = {
+    this.followers = new Followers({
       situation,
-      of: indexOf(situation.colocations, ({ names }) => [names[0]]),
       ownScores: ({ names: [, name], forPromotion = false }) => {
         const group = this.groupNamed(name);
         const location = this.locationOf(group);
@@ -73,8 +65,8 @@ export class Allocation {
         );
         return musts.length < 2 ? own : excluding(own, this.bound(own, musts, forPromotion));
       },
-      isDecided: (group) => this.done.has(group) || this.isHeld(group),
-    };
+      isHeld: (name) => heldBack(this.groupNamed(name), situation) !== undefined,
+    });
     for (const group of situation.groups) this.allot(group);
   }
 
@@ -90,6 +82,7 @@ export class Allocation {
     for (const { names } of colocations) this.allot(this.groupNamed(names[0]));
     const allotted = this.place(group, colocations);
     this.done.set(group.name, allotted);
+    this.followers.placed(group.name);
     for (const { node } of allotted.slots) this.addLoad(node, group.resources.length);
   }
 
@@ -135,8 +128,8 @@ export class Allocation {
         : promotedAmong(group, slots, situation, (own) => {
             const isBound = colocations.some(({ forPromotion }) => forPromotion);
             const bound = isBound ? this.bound(favouringMusts(own), colocations, true) : own;
-            const heeded = this.followers.of(group.name).filter(({ role }) => role !== undefined);
-            return { bound, wished: withFollowers(bound, heeded, this.followers) };
+            const wished = this.followers.addedTo(bound, group.name, ({ role }) => role !== undefined);
+            return { bound, wished };
           });
     return { group, slots, promotion, scores, held, room: room.count };
   }
@@ -170,12 +163,9 @@ export class Allocation {
       sum = boundTo(sum, { ...colocation, names: [second, first] }, nodes, this.situation);
     }
     if (!isClone(group) && isForced(sum, this.situation)) return sum;
-    const heeded = this.followers
-      .of(group.name)
-      .filter(
-        (colocation) => colocation.role === undefined && (hasChoice || worthOf(colocation) <= -MUST_SCORE),
-      );
-    return withFollowers(sum, heeded, this.followers);
+    const isHeeded = (colocation: ColocationRule): boolean =>
+      colocation.role === undefined && (hasChoice || worthOf(colocation) <= -MUST_SCORE);
+    return this.followers.addedTo(sum, group.name, isHeeded);
   }
 
   private locationOf(group: PlacementGroup): Location {
@@ -186,10 +176,6 @@ export class Allocation {
       this.againAtMs = Math.min(this.againAtMs, location.againAtMs);
     }
     return location;
-  }
-
-  private isHeld(name: string): boolean {
-    return heldBack(this.groupNamed(name), this.situation) !== undefined;
   }
 
   private isBarredBy(cause: LastResort, group: PlacementGroup): boolean {

@@ -1,9 +1,8 @@
-// Applies the constraints `together` and `apart` to scores. The group that is placed first takes the preferences of the groups that are bound to it
-// into account, as long as it can still run somewhere. The second group is then bound to the node of the first.
+// Applies the constraints `together` and `apart` to the scores of their second group, which is bound to the node of the first.
 import { MUST_SCORE, type PlacementConstraint } from "../../ports/index.js";
-import { because, joined } from "../reason.js";
-import { lackText, leadsTo, withLink } from "./dependencies.js";
-import { compareScores, type NodeScore, plus, type Scores } from "./node-scores.js";
+import { because } from "../reason.js";
+import { inOrAfterCircles, lackText, leadsTo, withLink } from "./dependencies.js";
+import { type NodeScore, plus, type Scores } from "./node-scores.js";
 import type { Situation } from "./situation.js";
 
 /** The scores of the second group after the first one was placed on `places`, which may be empty. */
@@ -39,88 +38,6 @@ export function boundTo(
   });
   // A constraint with a score is a preference, and must not prevent the group from running.
   return Math.abs(worth) >= MUST_SCORE || isAnyUsable(bound, situation) ? bound : scores;
-}
-
-export interface Followers {
-  readonly situation: Situation;
-  /** Constraints in which the group is the first. */
-  readonly of: (group: string) => readonly ColocationRule[];
-  /** The scores of the second group, or of its promotion, without constraints. */
-  readonly ownScores: (colocation: ColocationRule) => Scores;
-  /** The group is placed already, or is not placed by scores. */
-  readonly isDecided: (group: string) => boolean;
-}
-
-/** Adds to the scores of the first group of these constraints the preferences of their second groups, and of all that are bound to those. */
-export function withFollowers(
-  scores: Scores,
-  colocations: readonly ColocationRule[],
-  followers: Followers,
-): Scores {
-  let sum = scores;
-  for (const one of colocations) {
-    if (followers.isDecided(one.names[1])) continue;
-    // Where a group wants an unpromoted instance, it does not want the promoted one.
-    const factor = (one.role === "unpromoted" ? -1 : 1) * (worthOf(one) / MUST_SCORE);
-    sum = withWishesOf(one, sum, factor, followers, new Set([one.names[0]]));
-  }
-  return sum;
-}
-
-function withWishesOf(
-  colocation: ColocationRule,
-  scores: Scores,
-  factor: number,
-  followers: Followers,
-  seen: Set<string>,
-): Scores {
-  const [, group] = colocation.names;
-  if (seen.has(group)) return scores;
-  seen.add(group);
-  let sum = withOwn(colocation, scores, factor, followers);
-  if (!isAnyUsable(sum, followers.situation)) return scores;
-  for (const one of followers.of(group)) {
-    if (followers.isDecided(one.names[1]) || one.role === "unpromoted") continue;
-    const further = factor * (worthOf(one) / MUST_SCORE);
-    sum = withWishesOf(one, sum, further, followers, seen);
-  }
-  return sum;
-}
-
-function withOwn(
-  colocation: ColocationRule,
-  scores: Scores,
-  factor: number,
-  { situation, ownScores }: Followers,
-): Scores {
-  const {
-    by,
-    names: [, group],
-  } = colocation;
-  const own = ownScores(colocation);
-  return mapScores(scores, (score, node) => {
-    const worth =
-      by === undefined ? own.get(node) : bestOf(own, siteValue(node, by, situation), by, situation);
-    // If a group that must be kept apart cannot run on this node anyway, that is no reason to prefer the node.
-    if (worth === undefined || (factor < 0 && worth.score < 0)) return score;
-    const sum = plus(score, worth, undefined, factor);
-    if (sum.score > -MUST_SCORE || sum.barred !== undefined) return sum;
-    const { barred } = worth;
-    const text = `${group} runs with it${barred === undefined ? "" : `, and ${barred.text}`}`;
-    return plus(score, worth, joined(text, because("together", [group], text), barred), factor);
-  });
-}
-
-function bestOf(
-  own: Scores,
-  value: string | undefined,
-  by: string,
-  situation: Situation,
-): NodeScore | undefined {
-  const same = [...own].filter(
-    ([node]) => value !== undefined && siteValue(node, by, situation) === value && isUsable(node, situation),
-  );
-  return same.map(([, score]) => score).toSorted(compareScores)[0];
 }
 
 export function isUsable(node: string, situation: Situation): boolean {
@@ -160,11 +77,13 @@ export function isStrictlyApart(colocation: ColocationRule): boolean {
 export function colocationsIn(constraints: readonly PlacementConstraint[]): readonly ColocationRule[] {
   const all = constraints.filter((one): one is ColocationRule => one.kind !== "start-after");
   const next = new Map<string, readonly string[]>();
+  const suspects = inOrAfterCircles(all.map(({ names }) => names));
   return all
     .toSorted((a, b) => rankOf(a) - rankOf(b))
     .map((one) => {
       const [first, second] = one.names;
-      const colocation: ColocationRule = leadsTo(second, first, next) ? turned(one) : one;
+      const colocation: ColocationRule =
+        suspects.has(first) && leadsTo(second, first, next) ? turned(one) : one;
       withLink(next, colocation.names[0], colocation.names[1]);
       return colocation;
     });

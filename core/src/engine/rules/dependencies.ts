@@ -36,9 +36,13 @@ export function startOrder(constraints: readonly PlacementConstraint[]): readonl
   const all = constraints.filter((one): one is StartAfter => one.kind === "start-after");
   const kept: StartAfter[] = [];
   const next = new Map<string, readonly string[]>(all.map(({ after }) => [after, [promotionOf(after)]]));
+  const suspects = inOrAfterCircles([
+    ...all.map(endsOf),
+    ...all.map(({ after }) => [after, promotionOf(after)] as const),
+  ]);
   for (const one of [...all.filter(isMust), ...all.filter((one) => !isMust(one))]) {
     const [first, second] = endsOf(one);
-    if (leadsTo(second, first, next)) continue;
+    if (suspects.has(first) && leadsTo(second, first, next)) continue;
     kept.push(one);
     withLink(next, first, second);
   }
@@ -94,6 +98,22 @@ export function lackText(one: PlacementConstraint): string {
   if (one.kind === "start-after" && (one.copies ?? 1) > 1)
     return `${one.copies} copies of ${first}, and fewer run`;
   return `${first}, which ${one.role === undefined ? "does not run" : `is not ${one.role}`}`;
+}
+
+/** What Kahn's topological sort leaves over. Only a link from one of these names can close a circle, so a long chain needs no search. */
+export function inOrAfterCircles(
+  links: readonly (readonly [from: string, to: string])[],
+): ReadonlySet<string> {
+  const linksFrom = indexOf(links, ([from]) => [from]);
+  const incoming = new Map<string, number>();
+  for (const [, to] of links) incoming.set(to, (incoming.get(to) ?? 0) + 1);
+  const sorted = new Set(links.map(([from]) => from).filter((from) => !incoming.has(from)));
+  for (const name of sorted)
+    for (const [, to] of linksFrom(name)) {
+      incoming.set(to, (incoming.get(to) ?? 0) - 1);
+      if (incoming.get(to) === 0) sorted.add(to);
+    }
+  return new Set([...incoming.keys()].filter((name) => !sorted.has(name)));
 }
 
 /** Finds a circle among constraints before the link is added that would close it. */

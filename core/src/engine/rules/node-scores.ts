@@ -191,14 +191,14 @@ export interface NodeScore {
 
 export type Scores = ReadonlyMap<string, NodeScore>;
 
-function addScores(one: number, other: number): number {
+export function addScores(one: number, other: number): number {
   if (one <= -MUST_SCORE || other <= -MUST_SCORE) return -MUST_SCORE;
   if (one >= MUST_SCORE || other >= MUST_SCORE) return MUST_SCORE;
   return Math.max(-MUST_SCORE, Math.min(MUST_SCORE, one + other));
 }
 
 /** Scales a score, with halves rounded away from 0. */
-function partOf(score: number, factor: number): number {
+export function partOf(score: number, factor: number): number {
   const part = Math.sign(score * factor) * Math.round(Math.abs(score * factor));
   return Math.max(-MUST_SCORE, Math.min(MUST_SCORE, part));
 }
