@@ -98,7 +98,11 @@ export class Rest {
 
   /** Called before a runner gets a result. */
   expect(runner: Runner | undefined, id: number, result: OperationResult): void {
-    if (runner?.isRoutine(id, result) !== true) this.disturb();
+    if (this.basis === undefined) return;
+    // `isSteady` looks at each resource, and a routine result does not change it.
+    const confirms =
+      runner?.isRoutine(id, result) === true && (this.answered.has(runner) || runner.isSteady());
+    if (!confirms) this.disturb();
     else if (this.isResting()) this.answered.add(runner);
   }
 

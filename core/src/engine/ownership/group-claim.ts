@@ -215,8 +215,9 @@ export class GroupClaim {
   }
 
   runningHere(): boolean {
+    if (this.runner.wanted() !== "run") return false;
     const state = this.runner.state();
-    return this.runner.wanted() === "run" && (state === "started" || state === "starting");
+    return state === "started" || state === "starting";
   }
 
   facts(nowMs: number, elsewhere?: ElsewhereAnswer): GroupFacts {
@@ -315,7 +316,7 @@ export class GroupClaim {
       exhausted: this.runner.recovery.hasReachedFailureLimit(),
       down: this.down !== undefined,
       fence: this.runner.wantsFence(),
-      failures: this.runner.resources().map(({ failures = 0 }) => failures),
+      failures: this.runner.failureCounts(),
       why: this.why,
       ...(reason === undefined ? {} : { reason }),
       ...(this.obstacle !== undefined && { obstacle: this.obstacle.reason }),

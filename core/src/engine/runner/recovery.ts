@@ -203,7 +203,9 @@ export class Recovery {
 
   /** A resource has failed here as often as its rules allow. */
   hasReachedFailureLimit(): boolean {
-    return this.members.some(({ failures, rules }) => failures.count() >= this.movesAfter(rules));
+    return this.members.some(
+      ({ failures, rules }) => failures.count() > 0 && failures.count() >= this.movesAfter(rules),
+    );
   }
 
   /** Why the group should move to another node, as a sentence. */

@@ -281,7 +281,7 @@ export class Runner {
   /** The result is that of a monitor, and confirms what is known. */
   isRoutine(id: number, result: OperationResult): boolean {
     const operation = this.operation.find(id);
-    if (operation?.step !== "monitor" || operation.cancelled || !this.isSteady()) return false;
+    if (operation?.step !== "monitor" || operation.cancelled) return false;
     return operation.member.isConfirmedBy(result) && this.promotion.isConfirmedBy(operation.member, result);
   }
 
@@ -386,6 +386,11 @@ export class Runner {
 
   resources(): readonly ResourceView[] {
     return this.members.map((member) => member.view());
+  }
+
+  /** In the order of the resources. */
+  failureCounts(): readonly number[] {
+    return this.members.map(({ failures }) => failures.count());
   }
 
   private shouldRun(): boolean {

@@ -86,7 +86,8 @@ export class RecordApplier {
   }
 
   private failuresHere(own: OwnRunners): Readonly<Record<string, number>> {
-    const counts = own.flatMap(({ runner }) =>
+    const failing = own.filter(({ runner }) => runner.failureCounts().some((count) => count > 0));
+    const counts = failing.flatMap(({ runner }) =>
       runner
         .resources()
         .flatMap(({ name, failures = 0 }) => (failures === 0 ? [] : [[name, failures] as const])),
