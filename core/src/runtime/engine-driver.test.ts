@@ -33,3 +33,14 @@ describe("a request for a policy without a cluster record", () => {
     expect(answer).toEqual({ ok: false, reason: expect.stringContaining("has no cluster record") });
   });
 });
+
+it("asks the engine for its deadline once for a batch of results", () => {
+  const engine = newEngine();
+  const driver = new Driver(engine, { nowMs: () => 0, wallMs: () => 0, wakeAt: () => ignore }, HANDLERS);
+  driver.start();
+  const deadline = vi.spyOn(engine, "deadline");
+  const result = { ok: true, state: "stopped" } as const;
+  for (let id = 1; id < 100; id += 1) driver.input({ kind: "agent.reported", id, result, moreFollow: true });
+  driver.input({ kind: "agent.reported", id: 100, result });
+  expect(deadline).toHaveBeenCalledTimes(1);
+});

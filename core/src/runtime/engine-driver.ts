@@ -96,6 +96,8 @@ export class Driver {
     } finally {
       this.stepping = false;
     }
+    // The engine's deadline takes as long as a look at each resource, and the last result of the batch follows at once.
+    if (input.kind === "agent.reported" && input.moreFollow === true) return;
     this.arm();
     this.handlers.stepped?.();
   }
