@@ -29,7 +29,7 @@ export abstract class Admission {
   }
 
   /** Must be called when an operation begins. Returns a function to call when it has ended. */
-  abstract begun(): () => void;
+  abstract begun(isMonitor?: boolean): () => void;
 
   protected abstract hasRoom(): boolean;
 
@@ -86,6 +86,8 @@ export class FewAtOnce extends Admission {
 /** Operations that begin in one turn of the event loop: one for each millisecond of `keepalive`, within these bounds. */
 const SMALLEST_SLICE = 16;
 const LARGEST_SLICE = 256;
+/** Monitors gain nothing from a large slice, and what it allocates would outlive the collections of young objects. */
+const MONITORS_PER_SLICE = 32;
 
 /** For addresses, whose agent passes the operations of one turn to the kernel together. None waits for the end of another. */
 export class InSlices extends Admission {
@@ -99,9 +101,9 @@ export class InSlices extends Admission {
     this.room = this.slice;
   }
 
-  begun(): () => void {
-    this.room -= 1;
-    if (this.room === 0)
+  begun(isMonitor = false): () => void {
+    this.room -= isMonitor ? Math.ceil(this.slice / MONITORS_PER_SLICE) : 1;
+    if (this.room <= 0)
       this.clock.wakeAt(this.clock.nowMs(), () => {
         this.room = this.slice;
         this.admit();

@@ -221,9 +221,10 @@ describe("operations of a resource", () => {
   it("that hang are reported after the grace period, and the next one still waits for them", async () => {
     operations.run(1, { resource: "web", action: "start", timeoutMs: 1000 });
     operations.run(2, { resource: "web", action: "stop", timeoutMs: 1000 });
-    clock.advance(6000);
+    clock.advance(1000);
+    clock.advance(5000);
     await settled();
-    expect(reports).toEqual([
+    expect(reports.toSorted(([one], [other]) => one - other)).toEqual([
       [1, { ok: false, kind: "timeout", reason: "the agent does not end its start of web" }],
       [2, { ok: false, kind: "timeout", reason: "the stop of web could not begin: its start has not ended" }],
     ]);

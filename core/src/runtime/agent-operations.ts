@@ -213,7 +213,7 @@ export class Operations {
       this.services.use(spec, resource, "serves");
       return operation.timeoutMs > timeoutMs ? { ...result, timeLimitMs: operation.timeoutMs } : result;
     };
-    return queue.run({ action, urgent, timeoutMs, controller, perform });
+    return queue.run({ action, urgent, isMonitor: monitor !== undefined, timeoutMs, controller, perform });
   }
 
   /** Lets a resource run without serving its group. If its agent knows nothing of that, it is simply started early, and stopped late. */

@@ -8,6 +8,7 @@ interface Turn {
   readonly action: AgentAction;
   /** Another node may run the resource already. */
   readonly urgent: boolean;
+  readonly isMonitor?: boolean;
   /** Time limit, counted from the beginning of the operation. It may wait for its turn just as long. */
   readonly timeoutMs: number;
   readonly controller: AbortController;
@@ -126,19 +127,17 @@ export class ResourceQueue {
   async #begin(turn: Turn, resolve: (result: OperationResult) => void): Promise<void> {
     const { action, controller } = turn;
     const beganMs = this.clock.nowMs();
-    const ended = this.admission.begun();
-    let timers: readonly (() => void)[] = [];
+    const ended = this.admission.begun(turn.isMonitor);
+    let cancelTimer: (() => void) | undefined;
     const limitTo = (timeoutMs: number): void => {
-      for (const cancel of timers) cancel();
-      timers = [
-        this.clock.wakeAt(beganMs + timeoutMs, () =>
-          controller.abort(new Error(`${action} of ${this.resource} took longer than ${timeoutMs} ms`)),
-        ),
-        this.clock.wakeAt(beganMs + timeoutMs + GRACE_MS, () => {
+      cancelTimer?.();
+      cancelTimer = this.clock.wakeAt(beganMs + timeoutMs, () => {
+        cancelTimer = this.clock.wakeAt(beganMs + timeoutMs + GRACE_MS, () => {
           const reason = `the agent does not end its ${action} of ${this.resource}`;
           resolve({ ok: false, kind: "timeout", reason });
-        }),
-      ];
+        });
+        controller.abort(new Error(`${action} of ${this.resource} took longer than ${timeoutMs} ms`));
+      });
     };
     limitTo(turn.timeoutMs);
     try {
@@ -147,7 +146,7 @@ export class ResourceQueue {
       const reason = errorText(error);
       resolve({ ok: false, kind: "error", reason });
     } finally {
-      for (const cancel of timers) cancel();
+      cancelTimer?.();
       ended();
       this.#current = undefined;
       this.#next();
