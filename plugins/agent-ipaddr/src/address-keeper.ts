@@ -103,6 +103,7 @@ export class AddressKeeper implements Startable {
     const kept: Kept = {
       spec: withLease(place, lease?.lifetimeMs),
       renewedMs: this.#init.clock.nowMs(),
+      change: undefined,
       lossesMs: [],
       isMissing: false,
       isYielding: false,
@@ -268,17 +269,17 @@ export class AddressKeeper implements Startable {
     if (renewal === undefined) return due.forEach((one) => this.#change(one, () => renewOne(one)));
     const finish = async (): Promise<void> => {
       const missed = new Set(await renewal.catch(() => specs));
-      const others: Leased[] = [];
-      for (const [index, one] of due.entries()) {
-        const spec = specs[index] ?? one.spec;
+      const others: One[] = [];
+      due.forEach((one, index) => {
         // Otherwise another change has followed meanwhile.
-        if (one.change !== all) continue;
+        if (one.change !== all) return;
+        const spec = specs[index] ?? one.spec;
         one.change = undefined;
-        if (missed.has(spec)) {
-          this.#change(one, () => renewOne(one));
-          others.push(one);
-        } else Object.assign(one, { spec, renewedMs: nowMs });
-      }
+        if (missed.has(spec)) return void others.push(one);
+        one.spec = spec;
+        one.renewedMs = nowMs;
+      });
+      for (const one of others) this.#change(one, () => renewOne(one));
       await Promise.all(others.map(({ change }) => change));
     };
     const all = finish();

@@ -17,10 +17,20 @@ export interface HostView {
   readonly addresses: readonly HeldAddress[];
 }
 
-/** Cheap enough for each operation on each address, if the network has snapshots. */
-export async function lookAtHost(network: Network): Promise<HostView> {
-  const [interfaces, addresses] = await Promise.all([network.links.list(), heldAddresses(network)]);
-  return { interfaces, addresses };
+/** The look at each network that was asked for and has not begun. */
+const nextLooks = new WeakMap<Network, Promise<HostView>>();
+
+/** Operations that go on side by side share one look. It begins after all of them have asked, so it is as recent as their own would be. */
+export function lookAtHost(network: Network): Promise<HostView> {
+  const look =
+    nextLooks.get(network) ??
+    Promise.resolve().then(async () => {
+      nextLooks.delete(network);
+      const [interfaces, addresses] = await Promise.all([network.links.list(), heldAddresses(network)]);
+      return { interfaces, addresses };
+    });
+  nextLooks.set(network, look);
+  return look;
 }
 
 export function heldAddresses({ addresses }: Network): Promise<readonly HeldAddress[]> {

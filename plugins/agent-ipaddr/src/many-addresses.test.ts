@@ -1,12 +1,13 @@
-// The leases and the log of a host with many addresses. Network, clock and pulse are simulated.
+// The operations, the leases and the log of a host with many addresses. Network, clock and pulse are simulated.
 import type { AddressSpec } from "@systole/sdk";
 import { MemoryPulse, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { AddressAgent } from "./address-agent.js";
 import { AddressKeeper } from "./address-keeper.js";
 import type { AddressConfig } from "./address-timing.js";
 import { leaseFor } from "./lease.js";
 import { SummaryLog } from "./summary-log.js";
-import { FakeGuard, FakeNetwork } from "./testing/fake-network.js";
+import { FakeGuard, FakeNetwork, idleKeeper } from "./testing/fake-network.js";
 
 const KEEPALIVE_MS = 500;
 const CONFIG = { leaseMs: 1000, guardMs: 2300, deadMs: 3000 };
@@ -47,6 +48,24 @@ async function holding(count: number, config: AddressConfig) {
   }
   return { beat, calls };
 }
+
+it.each(["start", "status", "stop"] as const)(
+  "looks at the host no more often for the %s of many addresses than for that of one",
+  async (action) => {
+    async function looksFor(count: number): Promise<number> {
+      const [network, log, { signal }] = [new FakeNetwork(), new RecordingLogger(), new AbortController()];
+      const agent = new AddressAgent(network, idleKeeper(network, log), log);
+      const resources = Array.from({ length: count }, (_, at) => `10.0.0.${at + 1}/24/eth0`).map((name) => {
+        return { name, args: [name], parameters: {} };
+      });
+      if (action !== "start") await Promise.all(resources.map((one) => agent.start(one, signal)));
+      const list = vi.spyOn(network.addresses, "list");
+      await Promise.all(resources.map((one) => agent[action](one, signal)));
+      return list.mock.calls.length;
+    }
+    expect(await looksFor(200)).toBe(await looksFor(1));
+  },
+);
 
 describe("the leases of many IPv6 addresses", () => {
   it("are longer, never lapse, and are renewed less often", async () => {

@@ -135,6 +135,7 @@ export class PlannedMoves {
   /** Called when this node holds the address as its owner, before it announces it. Throws the network's errors. */
   answer(spec: AddressSpec): Promise<void> {
     const { handover, drainMs } = this.#init;
+    if (!this.#moves.has(scopedAddress(spec))) return Promise.resolve();
     return this.#inTurn(spec, async (move) => {
       const withinMs = drainMs + ADDRESS_LIMITS.drainBeginsWithinMs;
       const former = move.ownerMac === undefined ? undefined : { mac: move.ownerMac, withinMs };

@@ -17,8 +17,8 @@ import { type Forwarding, parseElements, remainingMs, type Silence } from "./han
 import { HandoverTables, indexOf, planChanges, readTables } from "./handover-tables.js";
 import {
   canonicalIp,
-  checkAddress,
   type CheckedAddress,
+  checkPlace,
   type IpAddress,
   parseIp,
   sameNetwork,
@@ -78,7 +78,7 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async obstacle(place: Place): Promise<string | undefined> {
-    const [{ ip }, address] = [checked(place), scoped(place)];
+    const [{ ip }, address] = [checkPlace(place), scoped(place)];
     try {
       const silence = await this.#silence(place, NOBODY);
       const forwarding = await this.#forwarding(place, { mac: NOBODY, withinMs: 1000 });
@@ -100,10 +100,10 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async ownerOf(place: Place): Promise<string | undefined> {
-    const sender = checked({ ...place, address: await this.#otherAddress(place) }).ip;
+    const sender = checkPlace({ ...place, address: await this.#otherAddress(place) }).ip;
     // A question or its answer can be lost, and a busy owner answers late.
     for (let question = 0; question < QUESTIONS; question += 1) {
-      const mac = await this.#backEnd().askOwner(checked(place), sender, ANSWER_WITHIN_MS);
+      const mac = await this.#backEnd().askOwner(checkPlace(place), sender, ANSWER_WITHIN_MS);
       if (mac !== undefined) return mac;
     }
     return undefined;
@@ -133,7 +133,7 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async recover(place: Place): Promise<HandoverState | undefined> {
-    const [address, bare] = [scoped(place), checked(place).address];
+    const [address, bare] = [scoped(place), checkPlace(place).address];
     // Version 1.0.0 silences a link-local address without its zone.
     const former = address === bare ? undefined : (await this.#tables.change({ address: bare })).silence?.job;
     const [{ silence, forwarding }] = await Promise.all([
@@ -214,7 +214,7 @@ export class LinuxHandover implements AddressHandover {
 
   /** The address with which this host asks for its neighbours while it is silent. */
   async #otherAddress(place: Place): Promise<string> {
-    const { ip, address, interface: name } = checked(place);
+    const { ip, address, interface: name } = checkPlace(place);
     const all = await this.#backEnd().addresses.snapshot();
     const unmarked = this.#unmarked.get(all) ?? all.filter(({ owner }) => owner === undefined);
     this.#unmarked.set(all, unmarked);
@@ -233,10 +233,6 @@ export class LinuxHandover implements AddressHandover {
   }
 }
 
-function checked({ address, interface: name }: Place): CheckedAddress {
-  return checkAddress({ address, interface: name, prefixLength: 0 });
-}
-
 function scoped(place: Place): string {
-  return scopedAddress(checked(place));
+  return scopedAddress(checkPlace(place));
 }

@@ -3,7 +3,7 @@
 // ends with a semicolon, so that rules can be joined into one line.
 import { randomBytes } from "node:crypto";
 import { type IpFamily, scopedAddress } from "@systole/sdk";
-import { canonicalIp, formatIp, parseIp, withoutZone, zoneOf } from "./ip-address.js";
+import { canonicalIp, familyOf, formatIp, parseIp, withoutZone, zoneOf } from "./ip-address.js";
 import type { Connection } from "./tcp-connections.js";
 
 /** The most connections that the new owner remembers as its own. Further ones go to the former owner, and are cut when it stops. */
@@ -57,10 +57,6 @@ const WORDS = {
   4: { silence: "arp", ip: "ip", type: "ipv4_addr", hops: "ttl" },
   6: { silence: "ip6", ip: "ip6", type: "ipv6_addr", hops: "hoplimit" },
 } as const;
-
-export function familyOf(address: string): IpFamily {
-  return address.includes(":") ? 6 : 4;
-}
 
 /** A table is named after its first address, in hexadecimal because names cannot have colons. A random suffix is added unless that address identifies it. */
 export function newTable<Kind extends Job>(job: Kind, addresses: readonly string[]): Table<Kind> {

@@ -15,7 +15,6 @@ import {
   type Copy,
   deleteRules,
   endForwardingRules,
-  familyOf,
   type Forwarding,
   forwardingRules,
   isForwarding,
@@ -30,7 +29,7 @@ import {
   type Table,
   trackingRules,
 } from "./handover-rules.js";
-import { zoneOf } from "./ip-address.js";
+import { familyOf, zoneOf } from "./ip-address.js";
 import { changeRules, listRules, NftSession } from "./nft.js";
 import type { Connection } from "./tcp-connections.js";
 

@@ -61,8 +61,12 @@ export function canonicalIp(text: string): string {
   return (parseIp(address)?.text ?? address) + text.slice(address.length);
 }
 
+export function familyOf(address: string): IpFamily {
+  return address.includes(":") ? 6 : 4;
+}
+
 export function withoutZone(address: string): string {
-  return address.split("%", 1)[0] ?? address;
+  return address.includes("%") ? address.slice(0, address.indexOf("%")) : address;
 }
 
 /** The interface in `fe80::1%eth0`. */
@@ -125,10 +129,10 @@ export interface CheckedAddress {
   readonly address: string;
   readonly prefixLength: number;
   readonly interface: string;
-  readonly label?: string;
-  readonly broadcast?: IpAddress;
+  readonly label?: string | undefined;
+  readonly broadcast?: IpAddress | undefined;
   /** Undefined: the address has no lifetime and stays until it is removed. */
-  readonly lifetimeSeconds?: number;
+  readonly lifetimeSeconds?: number | undefined;
 }
 
 /** The kernel stores lifetimes in whole seconds, in 32 bits. All ones mean that there is no lifetime. */
@@ -166,18 +170,30 @@ export function checkAddress(spec: AddressSpec): CheckedAddress {
     address: ip.text,
     prefixLength: spec.prefixLength,
     interface: spec.interface,
-    ...(spec.label !== undefined && { label: spec.label }),
-    ...(broadcast !== undefined && { broadcast }),
-    ...(lifetimeSeconds !== undefined && { lifetimeSeconds }),
+    label: spec.label,
+    broadcast,
+    lifetimeSeconds,
   };
+}
+
+/** As `checkAddress`, where only the address and its interface matter. */
+export function checkPlace({
+  address,
+  interface: name,
+}: Pick<AddressSpec, "address" | "interface">): CheckedAddress {
+  return checkAddress({ address, interface: name, prefixLength: 0 });
 }
 
 function isLifetime(seconds: number): boolean {
   return Number.isInteger(seconds) && seconds >= 1 && seconds <= MAX_LIFETIME_SECONDS;
 }
 
+/** Many addresses have the same interface. */
+let lastValidName: string | undefined;
+
 /** Refuses names that no interface can have, because names are used in command lines and paths. Throws `INTERFACE_NOT_FOUND`. */
 export function checkInterfaceName(name: string): void {
+  if (name === lastValidName) return;
   const bytes = Buffer.byteLength(name);
   if (
     bytes === 0 ||
@@ -187,6 +203,7 @@ export function checkInterfaceName(name: string): void {
   ) {
     throw interfaceNotFound(name);
   }
+  lastValidName = name;
 }
 
 const SHORTEST_LIFETIME_MS = 1000;

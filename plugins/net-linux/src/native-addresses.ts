@@ -4,10 +4,11 @@ import { AddressTable, CHANGES_PER_TURN, newAddress } from "./address-table.js";
 import { announcementKey, type Announcements } from "./announcements.js";
 import { groupBy, nextTurn, slices } from "./batches.js";
 import type { HostMirror } from "./host-mirror.js";
-import { checkAddress, type CheckedAddress } from "./ip-address.js";
+import type { HostState } from "./host-state.js";
+import { checkAddress, checkPlace, familyOf } from "./ip-address.js";
 import { NLM_F_REPLACE } from "./netlink-messages.js";
 import type { PacketSockets } from "./packet-sockets.js";
-import type { Request, Rtnetlink } from "./rtnetlink.js";
+import { encodeChanges, type Rtnetlink } from "./rtnetlink.js";
 
 export interface NativeParts {
   readonly rtnetlink: Rtnetlink;
@@ -21,17 +22,18 @@ export interface NativeParts {
 /** More would delay a status message, and have a lease that is long enough to wait. */
 const IPV6_RENEWALS_AT_ONCE = 352;
 
-/** A lease is renewed with the same message each time. */
+/** Leases that are renewed together. They get the same datagram each time, as long as the host has the same interfaces and loses no address. */
 interface Renewal {
-  readonly spec: AddressSpec;
-  readonly address: CheckedAddress;
-  /** The host's count of removals when the address was last seen on it. */
-  seenAt?: number;
-  encoded?: { readonly index: number; readonly request: Request };
+  readonly interfaces: HostState["interfaces"];
+  readonly removals: number;
+  /** The addresses that the host has. The kernel would add the others. */
+  readonly present: readonly AddressSpec[];
+  readonly datagram: Buffer;
 }
 
 export class NativeAddresses extends AddressTable implements NetworkAddresses {
   readonly #parts: NativeParts;
+  /** By their first address. */
   readonly #renewals = new WeakMap<AddressSpec, Renewal>();
 
   constructor(parts: NativeParts) {
@@ -52,13 +54,12 @@ export class NativeAddresses extends AddressTable implements NetworkAddresses {
 
   /** Waits neither for additions and removals, nor for other work: the turns of a busy daemon are long. */
   async renew(specs: readonly AddressSpec[]): Promise<readonly AddressSpec[]> {
-    const renewals = specs.map((spec) => this.#renewalOf(spec));
     const missed: AddressSpec[] = [];
     let ipv6 = 0;
-    for (const [family, alike] of groupBy(renewals, ({ address }) => address.ip.family)) {
+    for (const [family, alike] of groupBy(specs, ({ address }) => familyOf(address))) {
       for (const some of slices(alike, CHANGES_PER_TURN[family])) {
         if (family === 6 && (ipv6 += some.length) > IPV6_RENEWALS_AT_ONCE) await nextTurn();
-        missed.push(...this.#renewNow(some).map(({ spec }) => spec));
+        missed.push(...this.#renewNow(some));
       }
     }
     return missed;
@@ -66,7 +67,7 @@ export class NativeAddresses extends AddressTable implements NetworkAddresses {
 
   async announce(spec: Pick<AddressSpec, "address" | "interface">, options?: AnnounceOptions): Promise<void> {
     const { mirror, packets, announcements } = this.#parts;
-    const address = checkAddress({ ...spec, prefixLength: 0 });
+    const address = checkPlace(spec);
     const link = mirror.findInterface(address.interface);
     if (link.mac === undefined) return;
     const send = packets.announcer(link, address);
@@ -77,35 +78,39 @@ export class NativeAddresses extends AddressTable implements NetworkAddresses {
     spec: Pick<AddressSpec, "address" | "interface">,
     listener: (claim: AddressClaim) => void,
   ): () => void {
-    return this.#parts.packets.watch(checkAddress({ ...spec, prefixLength: 0 }), listener);
+    return this.#parts.packets.watch(checkPlace(spec), listener);
   }
 
-  #renewalOf(spec: AddressSpec): Renewal {
-    const known = this.#renewals.get(spec);
-    if (known !== undefined) return known;
-    const renewal = { spec, address: checkAddress(spec) };
-    this.#renewals.set(spec, renewal);
-    return renewal;
-  }
-
-  /** Returns those that were not renewed. The kernel would add an address that is missing, so only present ones are sent. */
-  #renewNow(renewals: readonly Renewal[]): readonly Renewal[] {
-    const { mirror } = this.#parts;
-    const host = mirror.current();
-    const removals = host.removals;
-    for (const renewal of renewals)
-      if (renewal.seenAt !== removals && host.rankOf(renewal.address) !== undefined)
-        renewal.seenAt = removals;
-    const isPresent = ({ seenAt }: Renewal): boolean => seenAt === removals;
-    const refusals = this.#parts.renewals.changeAll(renewals.filter(isPresent), (renewal) => {
-      const index = host.interfaceNamed(renewal.address.interface)?.index ?? 0;
-      if (renewal.encoded?.index !== index)
-        renewal.encoded = { index, request: newAddress(renewal.address, index, NLM_F_REPLACE) };
-      return renewal.encoded.request;
-    });
-    const missed = renewals.filter((renewal) => refusals.has(renewal) || !isPresent(renewal));
+  /** Returns those that were not renewed. */
+  #renewNow(specs: readonly AddressSpec[]): readonly AddressSpec[] {
+    const { mirror, renewals } = this.#parts;
+    const { present, datagram, removals } = this.#renewalOf(specs, mirror.current());
+    const refusals = renewals.changeEncoded(present, datagram);
     // An address that was removed just before its renewal is back, and no event says so.
     if (mirror.current().removals !== removals) mirror.distrust();
-    return missed;
+    if (refusals.size === 0 && present.length === specs.length) return [];
+    return specs.filter((spec) => refusals.has(spec) || !present.includes(spec));
+  }
+
+  #renewalOf(specs: readonly AddressSpec[], host: HostState): Renewal {
+    const [{ interfaces, removals }, [first]] = [host, specs];
+    const known = first && this.#renewals.get(first);
+    const isCurrent = known?.removals === removals && known.interfaces === interfaces;
+    if (
+      isCurrent &&
+      known.present.length === specs.length &&
+      specs.every((spec, at) => spec === known.present[at])
+    )
+      return known;
+    const found = specs
+      .map((spec) => ({ spec, address: checkAddress(spec) }))
+      .filter(({ address }) => host.rankOf(address) !== undefined);
+    const requests = found.map(({ address }) =>
+      newAddress(address, host.interfaceNamed(address.interface)?.index ?? 0, NLM_F_REPLACE),
+    );
+    const present = found.map(({ spec }) => spec);
+    const renewal = { interfaces, removals, present, datagram: encodeChanges(requests) };
+    if (first !== undefined) this.#renewals.set(first, renewal);
+    return renewal;
   }
 }

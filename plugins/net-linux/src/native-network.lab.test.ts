@@ -62,6 +62,23 @@ describe.skipIf(!canMakeHosts)("features of the native back end only", () => {
     await Promise.all(specs.map((one) => network.addresses.remove(one)));
   });
 
+  it("renews the same addresses again and again, but for one that has gone meanwhile", async () => {
+    const specs = ["10.77.0.101", "10.77.0.102"].map((address) => ({ ...VIP, address, lifetimeMs: 100_000 }));
+    const leased = async (): Promise<readonly string[]> =>
+      (await network.addresses.list()).flatMap(({ address, lifetimeMs = 0 }) =>
+        lifetimeMs > 5000 ? address : [],
+      );
+    for (let round = 0; round < 2; round += 1) {
+      await Promise.all(specs.map((one) => network.addresses.add({ ...one, lifetimeMs: 5000 })));
+      expect(await network.addresses.renew?.(specs)).toEqual([]);
+      expect(await leased()).toEqual(["10.77.0.101", "10.77.0.102"]);
+    }
+    hosts.ip("address del 10.77.0.102/24 dev eth0");
+    expect(await network.addresses.renew?.(specs)).toEqual([specs[1]]);
+    expect(await leased()).toEqual(["10.77.0.101"]);
+    await Promise.all(specs.map((one) => network.addresses.remove(one)));
+  });
+
   it("renews hundreds of addresses without waiting for other work", async () => {
     const specs = Array.from({ length: 100 }, (_, at) => [`10.77.0.${at + 110}`, `fd77::1:${at}`])
       .flat()

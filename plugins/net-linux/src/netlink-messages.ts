@@ -49,6 +49,13 @@ export function encodeMessages(messages: readonly NetlinkMessage[]): Buffer {
   return bytes;
 }
 
+/** Gives the messages of a datagram from `encodeMessages` consecutive sequence numbers. */
+export function numberMessages(bytes: Buffer, first: number): void {
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  for (let at = 0, sequence = first; at < bytes.length; at += view.getUint32(at, true), sequence += 1)
+    view.setUint32(at + 8, sequence, true);
+}
+
 /** Decodes the messages of one datagram, up to the first one that is truncated. The bodies are views of `bytes`. */
 export function decodeMessages(bytes: Buffer): NetlinkMessage[] {
   const messages: NetlinkMessage[] = [];
@@ -206,6 +213,9 @@ const IFA_FLAGS = 8;
 const IFA_PROTO = 11;
 const FOREVER = 0xffffffff;
 const ADDRESS_HEADER_BYTES = 8;
+/** That of an IPv4 address with the longest label, or of an IPv6 address, with all other attributes. */
+const MAX_ADDRESS_BODY_BYTES = 80;
+const OWNER = Uint8Array.of(OWNER_TAG);
 
 /**
  * The body of RTM_NEWADDR. An IPv6 address is added without duplicate address detection, because a takeover cannot wait for it. Kernels that do not
@@ -219,24 +229,17 @@ export function encodeNewAddress(
   const { lifetimeSeconds = FOREVER } = address;
   const preferredSeconds = preferredLifetime(address);
   const hasEnd = lifetimeSeconds !== FOREVER || preferredSeconds !== FOREVER;
-  return Buffer.concat([
-    addressHeader(address, interfaceIndex, address.ip.family === 6 ? IFA_F_NODAD : 0),
-    encodeAttribute(IFA_LOCAL, address.ip.bytes),
-    encodeAttribute(IFA_ADDRESS, address.ip.bytes),
-    ...(address.label === undefined ? [] : [encodeTextAttribute(IFA_LABEL, address.label)]),
-    ...(address.broadcast === undefined ? [] : [encodeAttribute(IFA_BROADCAST, address.broadcast.bytes)]),
-    ...(hasEnd ? [encodeAttribute(IFA_CACHEINFO, cacheInfo(preferredSeconds, lifetimeSeconds))] : []),
-    ...(owner === undefined ? [] : [encodeAttribute(IFA_PROTO, Uint8Array.of(OWNER_TAG))]),
-  ]);
+  const body = new AddressBody(address, interfaceIndex, address.ip.family === 6 ? IFA_F_NODAD : 0);
+  if (address.label !== undefined) body.add(IFA_LABEL, Buffer.from(`${address.label}\0`));
+  if (address.broadcast !== undefined) body.add(IFA_BROADCAST, address.broadcast.bytes);
+  if (hasEnd) body.add(IFA_CACHEINFO, cacheInfo(preferredSeconds, lifetimeSeconds));
+  if (owner !== undefined) body.add(IFA_PROTO, OWNER);
+  return body.bytes();
 }
 
 /** The body of RTM_DELADDR. */
 export function encodeDeleteAddress(address: CheckedAddress, interfaceIndex: number): Buffer {
-  return Buffer.concat([
-    addressHeader(address, interfaceIndex, 0),
-    encodeAttribute(IFA_LOCAL, address.ip.bytes),
-    encodeAttribute(IFA_ADDRESS, address.ip.bytes),
-  ]);
+  return new AddressBody(address, interfaceIndex, 0).bytes();
 }
 
 /** The body of an RTM_GETADDR that lists the addresses of both families. */
@@ -291,15 +294,33 @@ function cacheInfo(preferredSeconds: number, validSeconds: number): Buffer {
   return info;
 }
 
-function addressHeader(address: CheckedAddress, interfaceIndex: number, flags: number): Buffer {
-  const loopback = address.ip.family === 4 && address.ip.bytes[0] === 127;
-  const header = smallBuffer(ADDRESS_HEADER_BYTES);
-  header[0] = address.ip.family === 4 ? AF_INET : AF_INET6;
-  header[1] = address.prefixLength;
-  header[2] = flags;
-  header[3] = loopback ? RT_SCOPE_HOST : RT_SCOPE_UNIVERSE;
-  header.writeUInt32LE(interfaceIndex, 4);
-  return header;
+/** A struct ifaddrmsg and its attributes. They share one buffer, because making a buffer takes longer than filling it. */
+class AddressBody {
+  readonly #bytes = smallBuffer(MAX_ADDRESS_BODY_BYTES);
+  #length = ADDRESS_HEADER_BYTES;
+
+  constructor({ ip, prefixLength }: CheckedAddress, interfaceIndex: number, flags: number) {
+    const bytes = this.#bytes;
+    bytes[0] = ip.family === 4 ? AF_INET : AF_INET6;
+    bytes[1] = prefixLength;
+    bytes[2] = flags;
+    bytes[3] = ip.family === 4 && ip.bytes[0] === 127 ? RT_SCOPE_HOST : RT_SCOPE_UNIVERSE;
+    bytes.writeUInt32LE(interfaceIndex, 4);
+    this.add(IFA_LOCAL, ip.bytes);
+    this.add(IFA_ADDRESS, ip.bytes);
+  }
+
+  add(type: number, value: Uint8Array): void {
+    // The length and the type have 16 bits each, of which the upper 8 stay 0.
+    this.#bytes[this.#length] = 4 + value.length;
+    this.#bytes[this.#length + 2] = type;
+    this.#bytes.set(value, this.#length + 4);
+    this.#length += padded(4 + value.length);
+  }
+
+  bytes(): Buffer {
+    return this.#bytes.subarray(0, this.#length);
+  }
 }
 
 // Routes: struct rtmsg and its attributes.

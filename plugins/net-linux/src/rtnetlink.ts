@@ -17,6 +17,7 @@ import {
   NLM_F_REQUEST,
   NLMSG_DONE,
   NLMSG_ERROR,
+  numberMessages,
   RTM_GETADDR,
   RTM_GETLINK,
   RTM_NEWADDR,
@@ -85,21 +86,17 @@ export class Rtnetlink {
    * their refusals fit into the socket.
    */
   changeAll<Item>(items: readonly Item[], requestOf: (item: Item) => Request): ReadonlyMap<Item, Refusal> {
+    return this.changeEncoded(items, encodeChanges(items.map((item) => requestOf(item))));
+  }
+
+  /** As `changeAll`, with the result of `encodeChanges`, which can be used again. */
+  changeEncoded<Item>(items: readonly Item[], datagram: Buffer): ReadonlyMap<Item, Refusal> {
     const refusals = new Map<Item, Refusal>();
     if (items.length === 0) return refusals;
     const first = this.#takeSequences(items.length);
     const last = items.length - 1;
-    const messages = items.map((item, at) => {
-      const { type, flags, body } = requestOf(item);
-      // A success is acknowledged only for the last one.
-      return {
-        type,
-        flags: flags | NLM_F_REQUEST | (at === last ? NLM_F_ACK : 0),
-        sequence: first + at,
-        body,
-      };
-    });
-    let result = this.#libc.send(this.#fd, encodeMessages(messages), this.#kernel);
+    numberMessages(datagram, first);
+    let result = this.#libc.send(this.#fd, datagram, this.#kernel);
     for (let datagrams = 0; result > 0 && datagrams < MAX_DATAGRAMS; datagrams += 1) {
       result = this.#receive();
       for (const message of decodeMessages(this.#buffer.subarray(0, Math.max(result, 0)))) {
@@ -202,6 +199,16 @@ export class Rtnetlink {
     }
     yield failed(Errno.ETIMEDOUT);
   }
+}
+
+/** One datagram for many changes. A success is acknowledged only for the last one. */
+export function encodeChanges(requests: readonly Request[]): Buffer {
+  return encodeMessages(
+    requests.map(({ type, flags, body }, at) => {
+      const acknowledged = at === requests.length - 1 ? NLM_F_ACK : 0;
+      return { type, flags: flags | NLM_F_REQUEST | acknowledged, sequence: 0, body };
+    }),
+  );
 }
 
 function notListed(reason: string): SystoleError {

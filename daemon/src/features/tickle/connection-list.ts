@@ -27,6 +27,7 @@ export class LastingConnections {
       if (nowMs - atMs >= KEPT_AFTER_STOP_MS) this.servedAtMs.delete(resource);
     for (const resource of found.keys()) this.servedAtMs.set(resource, nowMs);
     for (const resource of this.servedAtMs.keys()) {
+      if (found.get(resource)?.length === 0) continue;
       const [listed = NONE, before = NONE] = [this.list.get(resource), this.seen.get(resource)];
       const [open, lasting] = [new Set<string>(), new Set<string>()];
       let hasNew = false;

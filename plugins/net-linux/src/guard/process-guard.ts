@@ -38,6 +38,8 @@ interface GuardProcess {
   /** Turns of the event loop in which it was fed, since its last answer. Within one turn its answers are not read. */
   unanswered: number;
   isFed?: boolean;
+  /** Orders that leave with the next write. */
+  unsent: string;
 }
 
 export class ProcessGuard implements AddressGuard {
@@ -145,6 +147,7 @@ export class ProcessGuard implements AddressGuard {
     this.#watching = undefined;
     if (watching === undefined) return;
     const { child } = watching;
+    flush(watching);
     child.stdin?.end();
     const timer = setTimeout(() => child.kill("SIGKILL"), GUARD_LIMITS.endMs);
     await watching.ended;
@@ -161,7 +164,14 @@ export class ProcessGuard implements AddressGuard {
       });
       child.once("exit", () => resolve());
     });
-    const watching: GuardProcess = { child, ended, ready: false, heardMs: monotonicMs(), unanswered: 0 };
+    const watching: GuardProcess = {
+      child,
+      ended,
+      ready: false,
+      heardMs: monotonicMs(),
+      unanswered: 0,
+      unsent: "",
+    };
     this.#watching = watching;
     child.stdin?.on("error", () => undefined); // The end of the process is handled by `exit`.
     const lines = new LineBuffer();
@@ -208,15 +218,18 @@ export class ProcessGuard implements AddressGuard {
 
   /** Orders for many addresses leave in one write, still before the next turn of the event loop, in which the addresses are added. */
   #say(order: GuardOrder): void {
-    const stdin = this.#watching?.child.stdin;
-    if (stdin === undefined || stdin === null) return;
-    if (order.kind !== "hold" && order.kind !== "let-go") stdin.uncork();
-    else if (stdin.writableCorked === 0) {
-      stdin.cork();
-      process.nextTick(() => stdin.uncork());
-    }
-    stdin.write(orderLine(order));
+    const watching = this.#watching;
+    if (watching === undefined) return;
+    const mayWait = order.kind === "hold" || order.kind === "let-go";
+    if (mayWait && watching.unsent === "") process.nextTick(() => flush(watching));
+    watching.unsent += orderLine(order);
+    if (!mayWait) flush(watching);
   }
+}
+
+function flush(watching: GuardProcess): void {
+  if (watching.unsent !== "") watching.child.stdin?.write(watching.unsent);
+  watching.unsent = "";
 }
 
 /** The process ids of all address guards in this network namespace. */
