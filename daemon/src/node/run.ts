@@ -23,7 +23,7 @@ import { NewcomerFile } from "./host/newcomer-file.js";
 import { keepPriority } from "./host/priority.js";
 import { isSucceeded, replaceDaemon } from "./host/replace-daemon.js";
 import { Systemd } from "./host/systemd.js";
-import { adaptV8ToLoad } from "./host/v8-settings.js";
+import { adaptV8ToLoad, noteEvent, noteResources } from "./host/v8-settings.js";
 import { GroupNames } from "./journal/group-names.js";
 import { Journal, teeToJournal } from "./journal/journal.js";
 import type { JournalEntry } from "./journal/journal-entry.js";
@@ -133,6 +133,7 @@ function openOutputs(
   const journal = new Journal({ directory, node: model.self, clock: new NodeClock(), log: opened.log });
   // The first entry, and one after each change of the configuration, has the resources of every group.
   journal.recent.listen((entry) => void names.learn(entry));
+  journal.recent.listen(({ name }) => noteEvent(name));
   const log = teeToJournal(journal, opened.log);
   const outbox = new Outbox({
     node: model.self,
@@ -287,6 +288,7 @@ function reloadsOf(
     holds: (model) => {
       logConfigured(journal, model, "daemon.groups");
       outputs.model = model;
+      noteResources(model.resources.length);
       outbox.use(model, receiversOf(outputs));
       reconfigured();
     },

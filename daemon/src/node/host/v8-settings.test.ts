@@ -5,9 +5,9 @@ import { expect, it } from "vitest";
 const BUILT = new URL("../../../dist/node/host/v8-settings.js", import.meta.url).href;
 
 /** Makes garbage without a pause. The program ends each interval itself, so that the speed of the machine does not matter. */
-const PROGRAM = `
+const programWith = (afterStart: string): string => `
   import v8 from "node:v8";
-  import { adaptV8ToLoad, prepareV8, resetV8 } from "${BUILT}";
+  import { adaptV8ToLoad, noteEvent, noteResources, prepareV8, resetV8 } from "${BUILT}";
   let endInterval;
   globalThis.setInterval = (callback) => ((endInterval = callback), { unref() {} });
   function heapAfterWork() {
@@ -20,20 +20,32 @@ const PROGRAM = `
   adaptV8ToLoad(1);
   await new Promise(setImmediate);
   const tag = v8.cachedDataVersionTag();
-  const heaps = [heapAfterWork(), heapAfterWork(), heapAfterWork()];
+  const heaps = [heapAfterWork()];
+  ${afterStart};
+  heaps.push(heapAfterWork(), heapAfterWork());
   resetV8();
   console.log(JSON.stringify({ heaps, acceptsSavedCode: tag === v8.cachedDataVersionTag() }));
 `;
 
-it("lets the heap grow only when the daemon is busy after its start, and ends with the flags of the start", async () => {
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, [
-    "--input-type=module",
-    "-e",
-    PROGRAM,
-  ]);
+async function heapsWith(afterStart: string): Promise<readonly number[]> {
+  const args = ["--input-type=module", "-e", programWith(afterStart)];
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
   const { heaps, acceptsSavedCode } = JSON.parse(stdout);
   expect(stderr).toBe("");
-  expect(heaps[1]).toBe(heaps[0]);
-  expect(heaps[2]).toBeGreaterThan(heaps[1]);
   expect(acceptsSavedCode).toBe(true);
+  return heaps;
+}
+
+it("lets the heap grow only when the daemon is busy after its start, and ends with the flags of the start", async () => {
+  const heaps = await heapsWith(`noteEvent("group.claimed")`);
+  expect(heaps[1]).toBe(heaps[0]);
+  expect(heaps[2]).toBeGreaterThan(heaps[1] ?? 0);
+});
+
+it("keeps the heap of a daemon with many resources small at rest, and lets it grow before a takeover", async () => {
+  const atRest =
+    "noteResources(1000); performance.eventLoopUtilization = () => ({ utilization: 0.2 }); endInterval()";
+  expect(new Set(await heapsWith(atRest)).size).toBe(1);
+  const [before = 0, after] = await heapsWith(`${atRest}; noteEvent("group.claimed")`);
+  expect(after).toBeGreaterThan(before);
 });

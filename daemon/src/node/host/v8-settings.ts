@@ -3,10 +3,18 @@
 /** Node's own modules that every daemon uses. */
 const BUILT_IN = ["assert", "cluster", "crypto", "dns", "fs/promises", "perf_hooks", "timers/promises", "vm"];
 
+/** The last flag has no effect after the start, but `--optimize-for-size` changes it, and `resetV8` must restore all flags. */
+const OLD_AS_USUAL = "--heap-growing-percent=0 --no-optimize-for-size --max-semi-space-size=0";
 /** The heap for new objects stays small, and the optimising compiler does not run. Together they would take 10 MB. */
-const IDLE = "--semi-space-growth-factor=1 --max-optimized-bytecode-size=0";
+const IDLE = `--semi-space-growth-factor=1 --max-optimized-bytecode-size=0 ${OLD_AS_USUAL}`;
 /** With a small heap, a daemon that starts 250 groups spends a third of its time collecting garbage. */
-const BUSY = "--semi-space-growth-factor=8 --max-optimized-bytecode-size=61440";
+const BUSY = `--semi-space-growth-factor=8 --max-optimized-bytecode-size=61440 ${OLD_AS_USUAL}`;
+/**
+ * With many resources the code stays optimised for the next takeover. Their monitors leave old objects, which are collected when that heap has grown
+ * by a quarter, instead of to four times its size.
+ */
+const MANY_AT_REST =
+  "--semi-space-growth-factor=1 --max-optimized-bytecode-size=61440 --heap-growing-percent=25";
 /**
  * The daemon must not wait for V8's other threads, which have no real-time priority. It would do so in every collection of young objects, and the
  * task that marks old objects would wait for them in a busy loop, which keeps them from that processor. Without the task, allocations drive the marking.
@@ -16,8 +24,17 @@ const COLLECT_ALONE = "--no-parallel-scavenge --no-incremental-marking-task";
 /** The daemon is busy if it has worked for this share of an interval. */
 const BUSY_SHARE = 0.15;
 const INTERVAL_MS = 1000;
-/** A daemon with this many resources always counts as busy, because a takeover is over before an interval has ended. */
 const MANY_RESOURCES = 100;
+/** The same share for a daemon with many resources, for which a round of monitors takes more than `BUSY_SHARE`. */
+const BUSY_SHARE_OF_MANY = 0.6;
+/** For so many intervals after its work, such a daemon has V8 return memory. That begins within 8 s then, and otherwise only after 100 s. */
+const SHRINKING_INTERVALS = 20;
+/** Events that may be followed at once by an operation for each resource. */
+const BEFORE_WORK: ReadonlySet<string> = new Set(["node.changed", "group.claimed", "group.handover"]);
+
+let hasMany = false;
+/** Sets the flags after an interval with this share of work. Undefined: they are left alone, as in tests. */
+let adapt: ((share: number) => void) | undefined;
 
 function setFlags(flags: string): void {
   process.getBuiltinModule("node:v8").setFlagsFromString(flags);
@@ -32,16 +49,38 @@ export function prepareV8(): void {
 
 /** The first interval does not count, because it contains the start. */
 export function adaptV8ToLoad(resources: number): void {
-  if (resources >= MANY_RESOURCES) return setFlags(BUSY);
-  let flags = IDLE;
+  let [flags, calmIntervals] = [IDLE, 0];
+  adapt = (share) => {
+    calmIntervals = share >= (hasMany ? BUSY_SHARE_OF_MANY : BUSY_SHARE) ? 0 : calmIntervals + 1;
+    const wanted = flagsAfter(calmIntervals);
+    if (wanted !== flags) setFlags(wanted);
+    flags = wanted;
+  };
+  noteResources(resources);
   let before: ReturnType<typeof performance.eventLoopUtilization> | undefined;
   setInterval(() => {
     const share = before === undefined ? 0 : performance.eventLoopUtilization(before).utilization;
     before = performance.eventLoopUtilization();
-    const wanted = share >= BUSY_SHARE ? BUSY : IDLE;
-    if (wanted !== flags) setFlags(wanted);
-    flags = wanted;
+    adapt?.(share);
   }, INTERVAL_MS).unref();
+}
+
+function flagsAfter(calmIntervals: number): string {
+  if (calmIntervals === 0) return BUSY;
+  if (!hasMany) return IDLE;
+  // Not all the time, because V8 would then interrupt a takeover for a whole collection instead of growing the heap.
+  return `${MANY_AT_REST} --${calmIntervals > SHRINKING_INTERVALS ? "no-" : ""}optimize-for-size`;
+}
+
+/** Call this after each change of the configuration. */
+export function noteResources(resources: number): void {
+  hasMany = resources >= MANY_RESOURCES;
+  if (hasMany) adapt?.(1);
+}
+
+/** A daemon with many resources counts as busy before a takeover, because that is over before an interval has ended. */
+export function noteEvent(name: string): void {
+  if (hasMany && BEFORE_WORK.has(name)) adapt?.(1);
 }
 
 /** Returns to the flags with which a daemon starts. V8 accepts saved code only with the flags that were set when it was saved. */
