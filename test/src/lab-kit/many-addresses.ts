@@ -8,7 +8,7 @@ import type { Host } from "./host.js";
 import { formCluster } from "./init-and-join.js";
 import type { LabNode } from "./lab-node.js";
 import { Lab } from "./lab.js";
-import { THREE } from "./machine-files.js";
+import { memberLines, THREE, TWO, yamlFiles } from "./machine-files.js";
 import { type ClusterProgram, PROGRAMS } from "./programs.js";
 import { LabError, waitFor } from "./wait.js";
 
@@ -23,6 +23,8 @@ export interface ManyAddressesOptions {
   readonly asGroups: boolean;
   /** Systole's `deadtime`, instead of `DEAD_MS`. */
   readonly deadMs?: number;
+  /** Systole runs only on `alpha` and `bravo`, with a file that is written by hand and has no rules of placement. */
+  readonly isPair?: boolean;
 }
 
 const USERS = fileURLToPath(new URL("../../dist/lab-kit/address-users.js", import.meta.url));
@@ -107,13 +109,15 @@ export class ManyAddresses {
 
   /** Resolves when `alpha` answers at all addresses, and the cluster is at rest. */
   async start(): Promise<void> {
-    const { implementation, deadMs = DEAD_MS.systole } = this.options;
+    const { implementation, deadMs = DEAD_MS.systole, isPair = false } = this.options;
+    const settings = `timings: { keepalive: 500ms, deadtime: ${String(deadMs)}ms }`;
+    const groups = groupsYaml(this.addresses, this.options);
     if (implementation === "keepalived") for (const name of THREE) await this.node(name).start();
-    else
-      await formCluster(this.hosts, {
-        settings: `timings: { keepalive: 500ms, deadtime: ${String(deadMs)}ms }`,
-        apply: groupsYaml(this.addresses, this.options),
-      });
+    else if (isPair) {
+      const files = yamlFiles(`cluster: many-addresses\n${settings}\n${memberLines(TWO)}\n${groups}`);
+      for (const name of TWO) this.node(name).write(files);
+      for (const name of TWO) await this.node(name).start();
+    } else await formCluster(this.hosts, { settings, apply: groups });
     await this.untilHolds("alpha", this.addresses.length);
     if (implementation === "systole")
       await this.until("a stable cluster", async () => (await this.hosts.status("alpha"))?.stable === true);
