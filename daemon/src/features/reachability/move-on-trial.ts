@@ -1,6 +1,6 @@
 // Takes an operator's move back if a group that peers reached before is unreachable after it. The daemon does it, not the command, because the
 // operator's connection may go through that address.
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { logEvent, newEvent } from "@systole/core/events";
 import {
   type ClusterRecord,
@@ -51,15 +51,16 @@ export async function moveOnTrial(
   );
   const answer = await proceed();
   if (!answer.ok) return answer;
-  let hasDoubt = false;
-  const watch = { isOver, doubt: () => void (hasDoubt = true) };
+  const watch: TrialWatch = { isOver, hasDoubt: false, slowProbes: new Set() };
   const trial = Promise.all(reached.flat().map((one) => lossOf(one, context, watch))).then((found) => {
     const losses = found.flatMap((one) => (one === undefined || isOver(one.group) ? [] : one));
     return losses.length === 0 ? answer : goBack(losses, record, context);
   });
   await Promise.race([trial, sleep(PATIENCE_MS, undefined, { ref: false })]);
+  // A busy node is slow too, and its verdict may stay unknown for the whole drain.
+  await Promise.race([trial, Promise.allSettled(watch.slowProbes).then(() => nextTurn())]);
   // An update must not go on while its node may get a group back.
-  return hasDoubt || hasOpenJob(context.directories.state) ? trial : Promise.race([trial, answer]);
+  return watch.hasDoubt || hasOpenJob(context.directories.state) ? trial : Promise.race([trial, answer]);
 }
 
 function isMeant({ key, owner, resources }: GroupView, operation: Operation, self: string): boolean {
@@ -70,17 +71,21 @@ function isMeant({ key, owner, resources }: GroupView, operation: Operation, sel
   return (owner === self) === (operation.command === "standby");
 }
 
+interface TrialWatch {
+  readonly isOver: (group: string) => boolean;
+  /** A verdict has said that a group is not reached. */
+  hasDoubt: boolean;
+  /** Verdicts that are late, as when a probe gets no answer. */
+  readonly slowProbes: Set<Promise<unknown>>;
+}
+
 interface Loss extends Placed {
   readonly next: string;
   readonly verdict: Verdict;
 }
 
 /** Undefined: the group has stayed, is reached, has moved on, or nobody could tell. */
-async function lossOf(
-  before: Placed,
-  context: DaemonContext,
-  watch: { readonly isOver: (group: string) => boolean; readonly doubt: () => void },
-): Promise<Loss | undefined> {
+async function lossOf(before: Placed, context: DaemonContext, watch: TrialWatch): Promise<Loss | undefined> {
   const beganMs = performance.now();
   let [next, failsSinceMs] = [before.owner, Infinity];
   while (!watch.isOver(before.group) && performance.now() - beganMs < WATCH_MS) {
@@ -91,14 +96,14 @@ async function lossOf(
     if (next === before.owner) next = owner;
     if (owner !== next || (next === before.owner && stable)) break;
     const asked = verdictOn({ ...before, owner: next }, context);
-    // A probe that gets no answer takes long.
     if (!(await Promise.race([asked.then(() => true), sleep(BEFORE_MS, false, { ref: false })])))
-      watch.doubt();
+      watch.slowProbes.add(asked);
     const verdict = await asked;
+    watch.slowProbes.delete(asked);
     if (verdict === undefined || (verdict.state === "reached" && next !== before.owner)) break;
     if (verdict.state === "unknown" || verdict.state === "reached") failsSinceMs = Infinity;
     else {
-      watch.doubt();
+      watch.hasDoubt = true;
       failsSinceMs = Math.min(failsSinceMs, askedMs);
       if (performance.now() - failsSinceMs >= CONFIRM_MS[verdict.state]) return { ...before, next, verdict };
     }
