@@ -1,11 +1,11 @@
 // `npm run bench:failover -- --addresses N,...`: three nodes with many addresses, Systole and keepalived in turns. Prints what they cost at rest, how long
 // the last address needs after a pulled cable, and what users lose in a planned move.
-import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
 import { cpus, release } from "node:os";
 import { DEAD_MS, ManyAddresses, type ManyAddressesOptions } from "../lab-kit/many-addresses.js";
-import { LabError, monotonicMs, pause } from "../lab-kit/wait.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { alignColumns, type BenchOptions, type Figures, figuresOf } from "./comparison.js";
+import { watchPackets } from "./last-packet.js";
 
 const ROWS = {
   beyondDeadMs: "cable pulled: last address answers, ms beyond the dead time",
@@ -122,18 +122,9 @@ async function restAndPullCable(lab: ManyAddresses, { implementation }: ManyAddr
 
 /** Pulls the cable. Resolves to the time from the last packet of `alpha` until `bravo` answers at the last address. */
 async function silenceUntilServed(lab: ManyAddresses): Promise<number> {
-  const filter = `ip and src host ${lab.node("alpha").address}`;
-  const words = ["tcpdump", "-Z", "root", "--immediate-mode", "-ttlnqp", "-i", "eth0", filter];
-  const { stdout } = lab.node("bravo").host.spawn(words, ["ignore", "pipe", "ignore"]);
-  if (stdout === null) throw new LabError("tcpdump has no output");
-  let packets = "";
-  stdout.setEncoding("utf8").on("data", (text: string) => (packets += text));
-  await once(stdout, "data", { signal: AbortSignal.timeout(10_000) }).catch(() => {
-    throw new LabError("tcpdump shows no packet of alpha (apt-get install tcpdump)");
-  });
+  const lastPacketMs = await watchPackets(lab.node("bravo"), lab.node("alpha"));
   await lab.hosts.inject({ kind: "pull-cable", node: "alpha" });
-  const servedAtMs = await lab.untilAnswers("bravo");
-  return servedAtMs - 1000 * Number(packets.match(/^\d+\.\d+/gmu)?.at(-1));
+  return (await lab.untilAnswers("bravo")) - lastPacketMs();
 }
 
 async function move(lab: ManyAddresses) {
