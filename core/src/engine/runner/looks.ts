@@ -3,6 +3,7 @@ import type { OperationResult } from "../../ports/index.js";
 import type { Adoption } from "./adoption.js";
 import type { Maintenance } from "./maintenance.js";
 import type { Failure, Member } from "./member.js";
+import type { Operation } from "./operation.js";
 import type { Recovery } from "./recovery.js";
 
 interface LooksInit {
@@ -18,11 +19,17 @@ interface LooksInit {
 export class Looks {
   constructor(private readonly init: LooksInit) {}
 
+  /** Returns true if the result of a look or a monitor leaves doubt, and must have no other effect. */
+  leavesDoubt({ member, step, cancelled }: Operation, result: OperationResult, nowMs: number): boolean {
+    if (step === "look") return this.lookLeavesDoubt(member, result, nowMs);
+    return step === "monitor" && !cancelled && this.init.recovery.doubts(member, result, nowMs) !== undefined;
+  }
+
   /**
-   * Returns true if the result leaves doubt, and must have no other effect. A resource that served before still counts as started, and its monitors
-   * decide. Any other one is asked again after `unknown`; after other doubts it counts as started, and so is stopped.
+   * A resource that served before still counts as started, and its monitors decide. Any other one is asked again after `unknown`; after other doubts it
+   * counts as started, and so is stopped.
    */
-  leavesDoubt(member: Member, result: OperationResult, nowMs: number): boolean {
+  private lookLeavesDoubt(member: Member, result: OperationResult, nowMs: number): boolean {
     const { adoption, maintenance, recovery } = this.init;
     const hasServed = this.init.shouldRun() && (adoption.underWay || member.isStarted());
     if (!hasServed && (result.ok || result.kind !== "unknown" || maintenance.applies())) return false;

@@ -265,7 +265,7 @@ export class Runner {
   report(id: number, result: OperationResult, nowMs: number): boolean {
     const isOwn = this.operation.end(id, result, (operation, answer) => {
       const { member, step, cancelled } = operation;
-      const isSure = !this.leavesDoubt(operation, answer, nowMs);
+      const isSure = !this.looks.leavesDoubt(operation, answer, nowMs);
       const left = isSure ? this.promotion.handleResult(operation, answer, nowMs) : undefined;
       if (left !== undefined) this.settle(operation, left, nowMs);
       this.trials.observed(member, step === "monitor" && !cancelled, nowMs);
@@ -414,16 +414,6 @@ export class Runner {
     const next = restarts ? this.sequence.up(nowMs) : this.sequence.down();
     const urgent = this.urgent || this.handover.stage === "cut";
     if (next !== undefined) this.operation.begin(...next, { urgent, restarts });
-  }
-
-  /** A check that leaves doubt has no other effect. */
-  private leavesDoubt(
-    { member, step, cancelled }: Operation,
-    result: OperationResult,
-    nowMs: number,
-  ): boolean {
-    if (step === "look") return this.looks.leavesDoubt(member, result, nowMs);
-    return step === "monitor" && !cancelled && this.recovery.doubts(member, result, nowMs) !== undefined;
   }
 
   private settle(operation: Operation, result: OperationResult, nowMs: number): void {
