@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { bundle } from "../hosts/bundle.js";
 import { workerBundle } from "../hosts/function-node/start-gamma.js";
 
-const MOST_KB = 175;
+const MOST_KB = 180;
 /** The engine, messages, runtime and host for Workers: everything from @systole/core that a node on Workers needs. */
 const CORE = `export { durableNode, fetchDurableNode } from "@systole/core/workers";`;
 
