@@ -139,8 +139,12 @@ function startOperation(cluster: SimulatedCluster, node: SimNode, id: number, or
       endOperation(cluster, node, operation, undefined),
     );
   }
-  // A resource that was prepared for a planned move runs already.
-  const isLong = action === "stop" || (action === "start" && !node.idle.has(resource));
+  // A service that is prepared is started, and runs already when its group comes.
+  const isPrepared =
+    order.handover === true &&
+    !node.running.has(resource) &&
+    !guardedAddresses(cluster.plan).includes(resource);
+  const isLong = action === "stop" || ((action === "start" || isPrepared) && !node.idle.has(resource));
   const usualMs = isLong ? cluster.operationMs : cluster.lookMs;
   const takesMs = cluster.durationsMs.get(`${node.name} ${resource} ${action}`) ?? usualMs;
   const trouble = cluster.troubleOf(node.name, resource, action);

@@ -138,7 +138,7 @@ export const RESOURCE_EVENTS = {
     "clears the failures of {resource}: they have expired",
   ),
   "resource.not-watched": event("warn", { ...RESOURCE, ...WHY }, "cannot monitor {resource}: {why}"),
-  "resource.warmed": event("info", RESOURCE, "has started {resource} so that it is ready for a takeover"),
+  "resource.warmed": event("info", RESOURCE, "runs {resource} without serving, to be ready for a takeover"),
   "resource.warm-failed": event("warn", TROUBLE, "could not prepare {resource} for its start: {reason}"),
   "resource.reloaded": event("info", RESOURCE, "has applied new parameters to {resource} while it runs"),
   "resource.reload-failed": event(

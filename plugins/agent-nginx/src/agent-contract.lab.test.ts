@@ -51,7 +51,7 @@ describe.runIf(mayUseNginx)("the contract on a warm nginx", () => {
   test("has all chosen cases", () => expect(applicable).toHaveLength(CASES_WHEN_WARM.length));
 
   test.each(applicable)("$id: $name", async (contractCase) => {
-    expect(await fixture.warm(WARM)).toEqual(stopped);
+    expect(await fixture.warm(WARM)).toEqual({ ...stopped, idle: true });
     await expect(runContractCase(contractCase, WARM)).resolves.toBeUndefined();
   });
 });

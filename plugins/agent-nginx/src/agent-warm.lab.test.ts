@@ -33,12 +33,12 @@ async function killAll(): Promise<void> {
 
 describe.runIf(mayUseNginx)("warm", () => {
   test("starts nginx, which counts as stopped until a start takes it over without a new process", async () => {
-    expect(await warm(WARM)).toEqual(stopped);
+    expect(await warm(WARM)).toEqual({ ...stopped, idle: true });
     await workersOf(fixture.site.directory);
     const processes = await nginxOf(fixture.site.directory);
     expect(processes).toHaveLength(3);
     expect(await status(WARM)).toEqual(stopped);
-    expect(await warm(WARM)).toEqual(stopped);
+    expect(await warm(WARM)).toEqual({ ...stopped, idle: true });
     expect(await start(WARM)).toEqual(running);
     expect(await status(WARM)).toEqual(running);
     expect(await nginxOf(fixture.site.directory)).toEqual(processes);
@@ -51,7 +51,7 @@ describe.runIf(mayUseNginx)("warm", () => {
     await start(WARM);
     expect(await stop(WARM)).toEqual(stopped);
     expect(await nginxOf(fixture.site.directory)).toEqual([]);
-    expect(await warm(WARM)).toEqual(stopped);
+    expect(await warm(WARM)).toEqual({ ...stopped, idle: true });
     expect(await status(WARM)).toEqual(stopped);
   });
 
@@ -66,7 +66,7 @@ describe.runIf(mayUseNginx)("warm", () => {
     await launchByHand();
     const processes = await nginxOf(fixture.site.directory);
     expect(await status(WARM)).toEqual(stopped);
-    expect(await warm(WARM)).toEqual(stopped);
+    expect(await warm(WARM)).toEqual({ ...stopped, idle: true });
     expect(await start(WARM)).toEqual(running);
     expect(await nginxOf(fixture.site.directory)).toEqual(expect.arrayContaining(processes));
   });
@@ -86,7 +86,7 @@ describe.runIf(mayUseNginx)("warm", () => {
   test("after a crash starts an nginx that counts as stopped", async () => {
     await start(WARM);
     await killAll();
-    expect(await warm(WARM)).toEqual(stopped);
+    expect(await warm(WARM)).toEqual({ ...stopped, idle: true });
     expect(await status(WARM)).toEqual(stopped);
     expect(await workersOf(fixture.site.directory)).toHaveLength(2);
   });
@@ -109,7 +109,7 @@ describe.runIf(mayUseNginx)("warm", () => {
     await warm(WARM);
     const frozen = await fixture.freeze();
     expect(await status(WARM)).toEqual(stopped);
-    expect(await warm(WARM)).toEqual(stopped);
+    expect(await warm(WARM)).toEqual({ ...stopped, idle: true });
     expect((await nginxOf(fixture.site.directory)).filter((pid) => frozen.includes(pid))).toEqual([]);
     expect(await page(fixture.site.port)).toBe("hello\n");
   });
