@@ -95,7 +95,7 @@ describeInLab("an address with a lease", () => {
     const { host } = lab.node("master");
     await host.must(removeAddress);
     await logged(lab, "address.put-back");
-    expect(lab.holders.now()).toEqual(["master"]);
+    await expect.poll(() => lab.holders.now()).toEqual(["master"]);
     const goneMs = lab.holders.timeWith((count) => count === 0, sinceMs, monotonicMs());
     expect(goneMs).toBeLessThan(1000);
   });
