@@ -95,6 +95,8 @@ describeInLab("an address with a lease", () => {
     const { host } = lab.node("master");
     await host.must(removeAddress);
     await logged(lab, "address.put-back");
+    expect(lab.holdersOf(CLUSTER_ADDRESS)).toEqual(["master"]);
+    // `holders` is sampled, so it follows the kernel a moment later.
     await expect.poll(() => lab.holders.now()).toEqual(["master"]);
     const goneMs = lab.holders.timeWith((count) => count === 0, sinceMs, monotonicMs());
     expect(goneMs).toBeLessThan(1000);
