@@ -1,4 +1,5 @@
-// What runs beside a stopped group, so that neither its start nor its stop delays a takeover. It counts as stopped. There are two kinds:
+// The warm standby runs resources beside a stopped group, so that neither their start nor their stop delays a takeover. They count as stopped. There are
+// two kinds:
 // - An agent prepares a resource in its own way, on every node (`warm`).
 // - Services that may run on two nodes are started while this node stands by (`preheat`). ownership/warm-standby.ts decides when it does.
 import type { OperationResult } from "../../ports/index.js";

@@ -6,7 +6,7 @@ import { ownStatus } from "./control-client.js";
 
 const LOOK_EVERY_MS = 200;
 
-/** Resolves to undefined as soon as nothing is missing. After `withinMs`, or if the daemon does not answer, it resolves to what is. */
+/** Polls the status for at most `withinMs`. Resolves to undefined when the member votes, and otherwise to the reason why it does not. */
 export async function untilVoting(
   runDir: string,
   withinMs: number,
