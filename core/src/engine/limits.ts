@@ -125,6 +125,9 @@ export const TRANSFER_LIMITS = {
 export const PLACEMENT_LIMITS = {
   /** When groups still move after this many rounds of placement, the last result is used. */
   placementRounds: 8,
+  /** The placement of more groups takes several steps of the engine. Each looks at a group `placementSlice` times, of about eight times for each. */
+  groupsInOneStep: 100,
+  placementSlice: 1000,
   /** Groups and constraints in the rules of placement, and instances of a clone on one node. */
   placementGroups: 1000,
   placementConstraints: 2000,

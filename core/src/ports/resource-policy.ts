@@ -361,6 +361,12 @@ export interface GroupView {
   readonly failures?: readonly NodeFailures[];
   /** The nodes that cannot serve the group now, and why. Absent: none. */
   readonly obstacles?: readonly { readonly node: string; readonly reason: string }[];
+  /** The node on which the services of a group with `warm` wait for a takeover. Absent: none. */
+  readonly warmStandby?: {
+    readonly node: string;
+    readonly state: "started" | "failed";
+    readonly reason?: string;
+  };
   /** Set for a copy of this group, whose name is `GROUP@NODE`. Absent: the group runs once. */
   readonly copyOf?: string;
   /** The node that serves the group although it is not `started`: it hands the group over, or a change leaves the services running. Absent: none. */

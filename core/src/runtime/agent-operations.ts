@@ -225,11 +225,15 @@ export class Operations {
   ): Promise<OperationResult> {
     const { spec, agent } = target;
     const { services } = this;
-    const served = services.use(spec, order.resource, "idle") === "serves";
+    const before = services.use(spec, order.resource, "idle");
     if (services.serves(spec)) return IDLE;
     if (agent.supports.handover === true) return performed(target, order, options, signal);
-    if (served) return IDLE;
-    const result = await performed(target, { ...order, action: "start", handover: false }, options, signal);
+    if (before === "serves") return IDLE;
+    const ask = (action: AgentAction): Promise<OperationResult> =>
+      performed(target, { ...order, action, handover: false }, options, signal);
+    // A warm standby repeats this operation, and not every script can be started twice.
+    const found = before === "idle" ? await ask("status") : undefined;
+    const result = found?.ok === true && found.state === "running" ? found : await ask("start");
     return result.ok ? IDLE : result;
   }
 

@@ -4,12 +4,12 @@ import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
 import { MARK_SCRIPT, MARKS, THREE, WEB } from "../lab-kit/machine-files.js";
 
-async function clusterWith(keys: string) {
+async function clusterWith(keys: string, keysOfApp = "") {
   const lab = await Lab.open({
     files: [MARK_SCRIPT],
     init: ["--address", WEB, "--service", "nginx"],
     apply: `groups: { web: { resources: [${WEB}/24, nginx, "mark::app"], prefer: [${THREE.join()}], ${keys} } }
-resources: { "mark::app": { handover: true } }`,
+resources: { "mark::app": { handover: true, ${keysOfApp} } }`,
   });
   onTestFinished(() => lab.close());
   await lab.servedBy("alpha");
@@ -34,6 +34,16 @@ describeInLab("a warm standby", () => {
     await lab.servedBy("bravo", ["bravo", "charlie"]);
     expect([nginxOn("bravo"), nginxOn("charlie")]).toEqual([pid, undefined]);
     expect(lab.node("bravo").logTail(100)).toMatch(/resource\.warmed.*group\.claimed/s);
+  });
+
+  it("with `warm: true` is shown in the status, and started again when it has ended", async () => {
+    const { lab, nginxOn, untilWarm } = await clusterWith("warm: true", "monitor: { every: 1s }");
+    const pid = await untilWarm("bravo");
+    await expect.poll(() => lab.systole("charlie", "status")).toContain("warm standby on bravo");
+    lab.node("bravo").signal("nginx: ");
+    await lab.node("bravo").shell(`rm ${MARKS}/app`);
+    expect(await untilWarm("bravo")).not.toBe(pid);
+    expect(nginxOn("charlie")).toBeUndefined();
   });
 
   it("with `warm: true` is no problem, outlasts its daemon, and follows the next node", async () => {

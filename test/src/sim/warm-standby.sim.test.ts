@@ -10,10 +10,15 @@ const IP = { name: "ip", agent: "ipaddr", isAddress: true, canHandOver: true };
 const NGINX = { name: "nginx", agent: "nginx", canHandOver: true };
 const DISK = { name: "disk", agent: "disk" };
 
-function started(isPlaced: boolean, web: Partial<GroupSpec>, constraints: PlacementConstraint[] = []) {
+function started(
+  isPlaced: boolean,
+  web: Partial<GroupSpec>,
+  constraints: PlacementConstraint[] = [],
+  others = ["other"],
+) {
   const groups = [
     { key: "web", home: "alpha", resources: [IP, NGINX], ...web },
-    { key: "other", home: "alpha", resources: [{ name: "other", agent: "other" }] },
+    ...others.map((key) => ({ key, home: "alpha", resources: [{ name: key, agent: "other" }] })),
   ];
   const { placement } = configured({
     nodes: NODES,
@@ -41,6 +46,17 @@ function started(isPlaced: boolean, web: Partial<GroupSpec>, constraints: Placem
   };
   return { cluster, warm, steps, record };
 }
+
+it("with more groups than one step places, a warm service stays, and all groups fail over", () => {
+  const names = Array.from({ length: 250 }, (_, at) => `g${at}`);
+  const { cluster, warm, steps, record } = started(true, { warm: true }, [], names);
+  record({ kind: "mode", node: "charlie", mode: "standby" });
+  expect([warm(), steps("bravo")]).toEqual([["bravo"], []]);
+  cluster.kill("alpha", true);
+  cluster.run(2 * DEAD_MS);
+  expect(new Set(["ip", ...names].map((name) => cluster.holders(name).join()))).toEqual(new Set(["bravo"]));
+  expect(steps("bravo")).toEqual(["start ip", "start nginx"]);
+});
 
 describe.each([
   ["haresources", false],
@@ -94,6 +110,20 @@ describe.each([
     expect(warm()).toEqual(["alpha"]);
     record({ kind: "disable", group: "web", on: true });
     expect(warm()).toEqual([]);
+  });
+
+  it("with `warm`, every node sees where the service waits, or why not, and it is started again and again", () => {
+    const { cluster, warm, steps } = started(isPlaced, { warm: true });
+    const seen = () => NODES.map((name) => cluster.view(name).groups[0]?.warmStandby);
+    expect(seen()).toEqual(NODES.map(() => ({ node: "bravo", state: "started" })));
+    cluster.failures.set("bravo nginx warm", { ok: false, kind: "error", reason: "cannot bind" });
+    cluster.run(11_000);
+    const reason = "nginx does not start: cannot bind";
+    expect(seen()).toEqual(NODES.map(() => ({ node: "bravo", state: "failed", reason })));
+    expect([steps("bravo"), warm()]).toEqual([["warm nginx", "stop nginx"], []]);
+    cluster.failures.clear();
+    cluster.run(31_000);
+    expect([seen()[0]?.state, warm(), steps("alpha")]).toEqual(["started", ["bravo"], []]);
   });
 
   it("maintenance and a new daemon leave a warm service running, and a node that leaves stops it", () => {

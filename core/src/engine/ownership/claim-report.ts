@@ -65,6 +65,8 @@ export interface GroupReport {
   readonly obstacle?: string;
   /** Clients get answers from the reporting node although the group is not `started` there. Unlike `NodeReport.serves`, no decision depends on it. */
   readonly answers?: true;
+  /** The reporting node is the warm standby of a group with `warm`. No decision depends on it. */
+  readonly warm?: "started" | "failed";
 }
 
 export interface NodeReport {
@@ -126,6 +128,8 @@ const FLAGS = {
   obstacle: 16,
   obstacleOnly: 32,
   answers: 64,
+  warm: 128,
+  warmFailed: 256,
 } as const;
 const UNTOLD_OBSTACLE = "`systole status` on that node shows why";
 
@@ -178,7 +182,6 @@ function sameGroup(one: GroupReport, other: GroupReport): boolean {
     one.why?.text === other.why?.text &&
     one.reason === other.reason &&
     one.obstacle === other.obstacle &&
-    one.answers === other.answers &&
     sameItems(one.failures, other.failures)
   );
 }
@@ -235,6 +238,7 @@ function flagsOf(group: GroupReport): number {
   return (
     (group.obstacle === undefined ? 0 : obstacle | (group.exhausted ? 0 : exhausted | obstacleOnly)) |
     (group.answers === true ? FLAGS.answers : 0) |
+    (group.warm === "started" ? FLAGS.warm : group.warm === "failed" ? FLAGS.warmFailed : 0) |
     (group.failed ? failed : 0) |
     (group.exhausted ? exhausted : 0) |
     (group.down ? down : 0) |
@@ -317,6 +321,8 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       failures: Array.isArray(failures) ? failures.filter(isCount) : [],
       why: whyText === "" ? undefined : reasonIn(whyText, cause),
       ...((flags & FLAGS.answers) !== 0 && { answers: true }),
+      ...((flags & FLAGS.warm) !== 0 && { warm: "started" }),
+      ...((flags & FLAGS.warmFailed) !== 0 && { warm: "failed" }),
       ...(reasonText !== "" && { reason: reasonText }),
       ...((flags & FLAGS.obstacle) !== 0 && {
         obstacle: isText(obstacle) ? withoutSecrets(obstacle) : UNTOLD_OBSTACLE,

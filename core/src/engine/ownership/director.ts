@@ -19,8 +19,8 @@ export interface Director extends Followers {
   newOwnerWaits(group: GroupClaim, self: string): boolean;
   /** Nothing starts or stops the group on its owner. */
   isMaintained(group: GroupClaim): boolean;
-  /** This node would get the group if its owner were dead. */
-  isNextInLine(group: GroupFacts, world: World): boolean;
+  /** This node would get the group if its owner were dead. Undefined: not known yet. */
+  isNextInLine(group: GroupFacts, world: World): boolean | undefined;
   /** A constraint names the group. */
   isConstrained(group: GroupClaim): boolean;
   /** What the constraints between groups demand of a planned change. */

@@ -317,7 +317,9 @@ export class GroupClaim {
   }
 
   report(): GroupReport {
-    const reason = this.down ?? this.runner.note() ?? this.failureReason;
+    // On suspicion the peers are about to have more urgent news.
+    const warm = this.spec.warm === true ? this.runner.standby.outcome : undefined;
+    const reason = this.down ?? this.runner.note() ?? this.failureReason ?? warm?.reason;
     return {
       claim: this.claim,
       state: this.state(),
@@ -330,6 +332,7 @@ export class GroupClaim {
       ...(reason === undefined ? {} : { reason }),
       ...(this.obstacle !== undefined && { obstacle: this.obstacle.reason }),
       ...(this.runner.servesUnstarted() && { answers: true }),
+      ...(warm !== undefined && { warm: warm.state }),
     };
   }
 

@@ -14,7 +14,7 @@ import { because, inRetrospect, joined, type Reason } from "../reason.js";
 import { type NodeReport, sameClaim } from "./claim-report.js";
 import type { GroupClaim } from "./group-claim.js";
 import { preparing } from "./planned-change.js";
-import { isAlone, type Peer, type World } from "./world.js";
+import { isAlone, type Peer, reportOn, type World } from "./world.js";
 
 type Reports = ReadonlyMap<string, NodeReport>;
 
@@ -138,6 +138,7 @@ function groupView(group: GroupClaim, reports: Reports, world: World): GroupView
   const state = owner === undefined ? "stopped" : stateOn(owner, group, reports, world);
   const failures = failuresOf(group, reports, world);
   const obstacles = obstaclesOf(group, reports, world);
+  const warmStandby = group.spec.warm === true ? warmStandbyOf(group, world) : undefined;
   const failed = group.failedAtMs !== undefined || group.down !== undefined;
   const { text: why, cause, about } = whyOf(group, owner, reports, world);
   const serves = (node: string): boolean =>
@@ -158,7 +159,17 @@ function groupView(group: GroupClaim, reports: Reports, world: World): GroupView
     ...(failures.length === 0 ? {} : { failures }),
     ...(obstacles.length > 0 && { obstacles }),
     ...(servedBy !== undefined && { servedBy }),
+    ...(warmStandby !== undefined && { warmStandby }),
   };
+}
+
+function warmStandbyOf(group: GroupClaim, world: World): GroupView["warmStandby"] {
+  for (const node of world.order) {
+    const { warm: state, reason } = reportOn(group, node, world) ?? {};
+    if (state !== undefined)
+      return { node, state, ...(state === "failed" && reason !== undefined && { reason }) };
+  }
+  return undefined;
 }
 
 /** A copy can only run on its own node. */

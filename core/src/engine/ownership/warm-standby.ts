@@ -16,7 +16,9 @@ export function standsBy(group: GroupClaim, facts: GroupFacts, world: World, dir
   // A new daemon goes on as the last one did until it has heard its peers.
   if (!world.active || world.peers.some(isUnreported)) return runner.standby.isOn;
   const isWanted = spec.warm ?? world.standing.missing.includes(claim.owner);
-  return isWanted && mayRunBeside(group, director) && director.isNextInLine(facts, world);
+  return (
+    isWanted && mayRunBeside(group, director) && (director.isNextInLine(facts, world) ?? runner.standby.isOn)
+  );
 }
 
 /** Other groups rely on the reported state of one that they are constrained with, so its services must not run while it counts as stopped. */

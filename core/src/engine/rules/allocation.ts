@@ -22,6 +22,9 @@ import {
 import { STANDINGS } from "./outcome.js";
 import { beyondReach, compareNames, isClone, type RunningInstance, type Situation } from "./situation.js";
 
+/** A computation that can be interrupted. Each time it yields the number of groups that it has looked at since the last time. */
+export type Work<Result> = Generator<number, Result, undefined>;
+
 export interface Allotted {
   readonly group: PlacementGroup;
   readonly slots: readonly Slot[];
@@ -40,7 +43,6 @@ export const NO_PROMOTION: PromotionChoice = { promoted: new Set(), why: undefin
 export class Allocation {
   againAtMs = Number.POSITIVE_INFINITY;
   private readonly done = new Map<string, Allotted>();
-  private readonly underWay = new Set<string>();
   private readonly load = new Map<string, number>();
   private readonly locations = new Map<string, Location>();
   private readonly followers: Followers;
@@ -67,20 +69,36 @@ export class Allocation {
       },
       isHeld: (name) => heldBack(this.groupNamed(name), situation) !== undefined,
     });
-    for (const group of situation.groups) this.allot(group);
   }
 
-  /** In the order of names. */
-  result(): readonly Allotted[] {
+  /** The result is in the order of names. */
+  *allotAll(): Work<readonly Allotted[]> {
+    // Otherwise the first group of a chain would compute them all at once.
+    for (const group of this.situation.groups) {
+      this.locationOf(group);
+      yield 1;
+    }
+    for (const group of this.inOrder()) {
+      this.allot(group);
+      yield 1;
+    }
     return this.situation.groups.map(({ name }) => this.done.get(name)).filter((one) => one !== undefined);
   }
 
+  private inOrder(): readonly PlacementGroup[] {
+    const [seen, order] = [new Set<PlacementGroup>(), [] as PlacementGroup[]];
+    const visit = (group: PlacementGroup): void => {
+      if (seen.has(group)) return;
+      seen.add(group);
+      for (const { names } of this.colocationsTo(group.name)) visit(this.groupNamed(names[0]));
+      order.push(group);
+    };
+    this.situation.groups.forEach(visit);
+    return order;
+  }
+
   private allot(group: PlacementGroup): void {
-    if (this.done.has(group.name) || this.underWay.has(group.name)) return;
-    this.underWay.add(group.name);
-    const colocations = this.colocationsTo(group.name);
-    for (const { names } of colocations) this.allot(this.groupNamed(names[0]));
-    const allotted = this.place(group, colocations);
+    const allotted = this.place(group, this.colocationsTo(group.name));
     this.done.set(group.name, allotted);
     this.followers.placed(group.name);
     for (const { node } of allotted.slots) this.addLoad(node, group.resources.length);

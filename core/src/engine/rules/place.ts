@@ -3,7 +3,15 @@ import type { PlacementConstraint, PlacementRules } from "../../ports/index.js";
 import { type Index, indexOf, isAmong } from "../lookups.js";
 import { because, type Reason } from "../reason.js";
 import { actionsOf } from "./actions.js";
-import { Allocation, type Allotted, isLeftAlone, NO_PROMOTION, type Slot, slotsFor } from "./allocation.js";
+import {
+  Allocation,
+  type Allotted,
+  isLeftAlone,
+  NO_PROMOTION,
+  type Slot,
+  slotsFor,
+  type Work,
+} from "./allocation.js";
 import { isMust } from "./dependencies.js";
 import { type Blocked, hasNeeded, withNeedsMet } from "./needs.js";
 import { promotionScoreOf } from "./node-scores.js";
@@ -25,10 +33,36 @@ export function place(rules: PlacementRules, state: PlacementState): Placement {
   return placements(situationOf(rules, state))(new Set());
 }
 
+/** A placement without its actions. */
+export type Places = Omit<Placement, "actions">;
+
+/** As `place`, for a caller that has other duties meanwhile. */
+export function* placing(rules: PlacementRules, state: PlacementState): Work<Places> {
+  const situation = situationOf(rules, state);
+  return yield* placesOf(yield* settledDecision(situation), situation);
+}
+
+export function finished<Result>(work: Work<Result>): Result {
+  for (;;) {
+    const next = work.next();
+    if (next.done === true) return next.value;
+  }
+}
+
+function* placesOf({ all, blocked, againAtMs }: Decision, situation: Situation): Work<Places> {
+  const instances: PlacedInstance[] = [];
+  for (const allotted of all) {
+    instances.push(...instancesOf(allotted, blocked, situation));
+    yield 1;
+  }
+  return { instances, againAtMs: Math.min(situation.againAtMs, againAtMs) };
+}
+
 /** Decides once. The result lists the actions if the groups in `handedOver` move without interruption, so that no group restarts because of them. */
 export function placements(situation: Situation): (handedOver: ReadonlySet<string>) => Placement {
-  const { all, blocked, againAtMs } = settledDecision(situation);
-  const instances = all.flatMap((allotted) => instancesOf(allotted, blocked, situation));
+  const decision = finished(settledDecision(situation));
+  const { all, blocked } = decision;
+  const { instances, againAtMs } = finished(placesOf(decision, situation));
   const byGroup = indexOf(instances, ({ group }) => [group]);
   const known = [...all, ...orphansIn(situation)];
   return (handedOver) => {
@@ -37,7 +71,7 @@ export function placements(situation: Situation): (handedOver: ReadonlySet<strin
     return {
       instances,
       actions: actionsOf(steps, situation, (step) => whyStep(step, byGroup, situation)),
-      againAtMs: Math.min(situation.againAtMs, againAtMs),
+      againAtMs,
     };
   };
 }
@@ -50,7 +84,7 @@ export function whyNotPlaced(
   node: string,
 ): string | undefined {
   const situation = situationOf(rules, state);
-  const { all, blocked } = settledDecision(situation);
+  const { all, blocked } = finished(settledDecision(situation));
   const allotted = all.find((one) => one.group.name === group);
   if (allotted === undefined) return undefined;
   const there = allotted.slots.find((slot) => slot.node === node);
@@ -138,8 +172,8 @@ interface Decision {
   readonly againAtMs: number;
 }
 
-function settledDecision(situation: Situation): Decision {
-  const first = decide(situation);
+function* settledDecision(situation: Situation): Work<Decision> {
+  const first = yield* decide(situation);
   const decisions = [first];
   const seen = [textOf(situation)];
   for (let last = first; decisions.length < PLACEMENT_LIMITS.placementRounds;) {
@@ -150,15 +184,17 @@ function settledDecision(situation: Situation): Decision {
     if (round >= 0)
       return onto(situation, decisions[round === 0 ? decisions.length - 1 : round - 1] ?? first);
     seen.push(textOf(next));
-    last = decide(next);
+    last = yield* decide(next);
     decisions.push(last);
   }
   return onto(situation, decisions.at(-1) ?? first);
 }
 
-function decide(situation: Situation): Decision {
+function* decide(situation: Situation): Work<Decision> {
   const allocation = new Allocation(situation);
-  return { ...withNeedsMet(allocation.result(), situation), againAtMs: allocation.againAtMs };
+  const met = withNeedsMet(yield* allocation.allotAll(), situation);
+  yield situation.groups.length;
+  return { ...met, againAtMs: allocation.againAtMs };
 }
 
 /** The instances that run after the decision was carried out as far as is possible now. */

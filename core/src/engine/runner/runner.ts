@@ -67,10 +67,10 @@ export class Runner {
     this.trials = new Trials(this.members);
     this.replacement = new Replacement(this.members, shouldRun, this.trials);
     this.handover = new Handover(this.members, this.operation);
-    this.standby = new WarmStandby(this.members, this.handover, this.operation);
     this.maintenance = new Maintenance(this.members);
     this.adoption = new Adoption(this.members);
     const { event } = this;
+    this.standby = new WarmStandby(this.members, this.handover, this.operation, event);
     this.recovery = new Recovery(this.members, event, init.movesAfter, (one) => this.trials.isAdded(one));
     this.failedStops = new FailedStops(init.canFence === true, event);
     const { attribute = () => undefined } = init;
@@ -246,6 +246,7 @@ export class Runner {
 
   tick(nowMs: number): void {
     for (const member of this.members) this.forgetExpired(member, nowMs);
+    this.standby.tick(nowMs);
     if (this.retryAtMs !== undefined && nowMs < this.retryAtMs) return;
     this.retryAtMs = undefined;
     this.advance(nowMs);
@@ -256,7 +257,7 @@ export class Runner {
     if (this.isMaintained() || this.operation.isRunning()) return expiresMs;
     const promotesMs = (this.sequence.toPromote() && this.promotion.heldUntilMs()) ?? Infinity;
     if (this.retryAtMs !== undefined) return Math.min(expiresMs, promotesMs, this.retryAtMs);
-    if (!this.shouldRun()) return expiresMs;
+    if (!this.shouldRun()) return Math.min(expiresMs, this.standby.deadline());
     const monitorMs = this.members.reduce((atMs, member) => Math.min(atMs, member.nextMonitorMs()), Infinity);
     return Math.min(expiresMs, promotesMs, monitorMs, this.recovery.restartAtMs());
   }
@@ -355,7 +356,7 @@ export class Runner {
     const failed = this.startFailure !== undefined;
     this.startFailure = undefined;
     this.retryAtMs = undefined;
-    this.standby.hasFailed = false;
+    this.standby.repeat();
     this.advance(nowMs);
     return had || forgiven || failed || wasHeld;
   }
@@ -431,10 +432,10 @@ export class Runner {
         break;
       case "warm":
       case "preheat":
+        return this.standby.ended(operation, result, nowMs);
       case "prepare":
       case "release":
-        (step === "warm" || step === "preheat" ? this.standby : this.handover).ended(operation, result);
-        if (step === "preheat" && result.ok && !cancelled) this.event("resource.warmed", member, {});
+        this.handover.ended(operation, result);
         if (result.ok || cancelled) return;
         if (step === "prepare" && this.handover.callsOff(member, result))
           return this.startFailed(member, result, nowMs);

@@ -3,19 +3,24 @@
 // - An agent prepares a resource in its own way, on every node (`warm`).
 // - Services that may run on two nodes are started while this node stands by (`preheat`). ownership/warm-standby.ts decides when it does.
 import type { OperationResult } from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
 import type { Handover } from "./handover.js";
 import type { Member } from "./member.js";
 import type { CurrentOperations, NextStep, Operation } from "./operation.js";
+import type { MemberEvent } from "./recovery.js";
 
 export class WarmStandby {
   isOn = false;
-  /** A service did not start, perhaps for lack of the address. That is no failure of the group. It is tried again when the node next stands by. */
-  hasFailed = false;
+  /** How the last attempt to start the services has ended. A failure, perhaps for lack of the address, is no failure of the group. */
+  outcome: { readonly state: "started" | "failed"; readonly reason?: string } | undefined;
+  /** When the services are started again, which leaves alone those that run. Undefined: that is under way, or not wanted. */
+  private againAtMs: number | undefined;
 
   constructor(
     private readonly members: readonly Member[],
     private readonly handover: Handover,
     private readonly operation: CurrentOperations,
+    private readonly event: MemberEvent,
   ) {}
 
   /** Asks the next agent to prepare its resource. */
@@ -39,29 +44,58 @@ export class WarmStandby {
   turn(isOn: boolean): boolean {
     if (isOn === this.isOn) return false;
     this.isOn = isOn;
-    this.hasFailed = false;
+    this.outcome = undefined;
+    this.againAtMs = undefined;
     this.operation.cancel(["preheat"]);
     return true;
+  }
+
+  deadline(): number {
+    return this.againAtMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs >= this.deadline()) this.repeat();
+  }
+
+  repeat(): void {
+    this.againAtMs = undefined;
+    for (const member of this.members) member.beside &&= "unsure";
   }
 
   /** The next step of a stopped group, which must then begin. A planned change goes first. */
   next(): NextStep {
     if (!this.handover.isIn("none")) return undefined;
-    const wanted = this.isOn && !this.hasFailed ? this.handover.services() : [];
+    const isHeldDown = this.outcome?.state === "failed" && this.againAtMs !== undefined;
+    const wanted = this.isOn && !isHeldDown ? this.handover.services() : [];
     const last = this.members.findLast((member) => member.beside !== undefined && !wanted.includes(member));
     if (last !== undefined) return [[last], "quit"];
-    const first = wanted.find(({ beside, isKeptWarm }) => beside !== "ready" && !isKeptWarm);
+    const first = wanted.find(isCold);
     if (first === undefined) return undefined;
     first.beside = "unsure";
     return [[first], "preheat"];
   }
 
   /** Processes the result of `warm` or `preheat`. */
-  ended({ member, step, cancelled }: Operation, result: OperationResult): void {
+  ended({ member, step, cancelled }: Operation, result: OperationResult, nowMs: number): void {
     if (step === "warm") member.isKeptWarm = result.ok && result.idle === true;
-    else if (cancelled) return;
-    else if (result.ok) member.beside = "ready";
-    else this.hasFailed = true;
+    if (cancelled) return;
+    if (!result.ok && (step === "warm" || this.outcome?.state !== "failed"))
+      this.event("resource.warm-failed", member, { reason: result.reason });
+    if (step === "warm") return;
+    if (result.ok) return this.started(member, nowMs);
+    this.outcome = { state: "failed", reason: `${member.name} does not start: ${result.reason}` };
+    this.againAtMs = nowMs + LIMITS.startRetryMs;
+  }
+
+  private started(member: Member, nowMs: number): void {
+    member.beside = "ready";
+    if (this.outcome === undefined) this.event("resource.warmed", member, {});
+    const services = this.handover.services();
+    if (services.some(isCold)) return;
+    if (this.outcome?.state === "failed") for (const one of services) this.event("resource.warmed", one, {});
+    this.outcome = { state: "started" };
+    this.againAtMs = nowMs + Math.min(...services.map(({ rules }) => rules.monitorEveryMs || Infinity));
   }
 
   /** The group is about to stop. Its services run on until the rest of it has. */
@@ -82,4 +116,8 @@ export class WarmStandby {
     this.isOn = names.length > 0;
     for (const member of this.members) if (names.includes(member.name)) member.beside = "unsure";
   }
+}
+
+function isCold({ beside, isKeptWarm }: Member): boolean {
+  return beside !== "ready" && !isKeptWarm;
 }

@@ -18,7 +18,7 @@ export interface Assigned {
 /** By the key of each claim. */
 export function assignmentOf(
   groups: readonly GroupClaim[],
-  { instances }: Placement,
+  { instances }: Pick<Placement, "instances">,
 ): ReadonlyMap<string, Assigned> {
   const byGroup = indexOf(instances, ({ group }) => [group]);
   const promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);

@@ -31,13 +31,14 @@ import { coordinatorOf, writerOf } from "../placement/coordinator.js";
 import { because, joined, type Reason } from "../reason.js";
 import type { Elections, PromotionScores } from "../replicas/election.js";
 import { isMust } from "../rules/dependencies.js";
-import { place, placements } from "../rules/place.js";
+import { type Places, placements } from "../rules/place.js";
 import { type PlacementState, type Situation, situationOf } from "../rules/situation.js";
 import { obstacleTo } from "../settings/operator-settings.js";
 import { NOTHING } from "../settings/operator-views.js";
 import { LACKS_RECORD, newOwnerWaits } from "../settings/record-applier.js";
 import { type Assigned, assignmentOf } from "./assignment.js";
 import { assignmentBlocker, heldOn, type Known, stateOf } from "./cluster-facts.js";
+import { SlicedPlacement } from "./sliced-placement.js";
 import { Successors } from "./successors.js";
 
 export interface DirectorInit {
@@ -67,12 +68,15 @@ export class ScoredDirector implements Director {
   private readonly readySinceMs = new Map<string, number>();
   /** Nodes that cannot serve some group. */
   private readonly obstructed = new Set<string>();
-  /** The last decision. Undefined: this node is not the coordinator, or may not decide. */
+  /** The last decision. Undefined: this node is not the coordinator, may not decide, or has not finished. */
   private decided: Decided | undefined;
   // Caches, which are not part of the snapshot.
   #byKey: ReadonlyMap<string, GroupClaim> | undefined;
   #order: Order | undefined;
-  #state: PlacementState | undefined;
+  /** Undefined: this node does not decide. */
+  #placement: SlicedPlacement | undefined;
+  /** What `decided` was made from. */
+  #places: Places | undefined;
   readonly #successors = new Successors();
   #handoverOrder: HandoverOrder | undefined;
   #situated:
@@ -85,7 +89,7 @@ export class ScoredDirector implements Director {
     this.groups = groups;
     this.world = world;
     this.#byKey = undefined;
-    this.#state = undefined;
+    this.#successors.nextStep();
     const order = (this.#order = new Order(groups, world, this.situation(), this.init.record()));
     const coordinator = coordinatorOf(world);
     const [isBehind, isCoordinatorBehind] = [this.init.isBehind(), this.init.isPeerBehind(coordinator ?? "")];
@@ -99,7 +103,8 @@ export class ScoredDirector implements Director {
     const mayDecide = world.standing.take !== "no" && !isBehind && !world.peers.some(isUnknown);
     this.lacksRecord = this.init.lacksRecord(world);
     const decides = coordinator === world.self && mayDecide && !this.lacksRecord;
-    this.decided = decides ? this.decide(order) : undefined;
+    this.#placement = decides ? (this.#placement ?? new SlicedPlacement()) : undefined;
+    this.decided = this.#placement && this.decide(order, this.#placement);
     if (!decides) this.init.elections.resign();
   }
 
@@ -180,10 +185,11 @@ export class ScoredDirector implements Director {
     );
   }
 
-  isNextInLine({ key, claim: { owner = "" } }: GroupFacts, world: World): boolean {
+  isNextInLine({ key, claim: { owner = "" } }: GroupFacts, world: World): boolean | undefined {
     const rules = this.init.rules();
-    this.#state ??= this.stateBy(rules, world);
-    return this.#successors.of(key, [owner, ...world.standing.missing], rules, this.#state) === world.self;
+    const lost = [owner, ...world.standing.missing];
+    const instancesOf = this.#successors.after(lost, rules, () => this.stateBy(rules, world));
+    return instancesOf?.(key).some(({ node }) => node === world.self);
   }
 
   isConstrained({ spec: { key } }: GroupClaim): boolean {
@@ -205,7 +211,8 @@ export class ScoredDirector implements Director {
 
   /** When the placement must be computed again even if nothing happens until then. */
   deadline(): number {
-    return this.decided?.againAtMs ?? Number.POSITIVE_INFINITY;
+    const decidesAtMs = this.decided?.againAtMs ?? this.#placement?.deadline() ?? Infinity;
+    return Math.min(decidesAtMs, this.#successors.deadline());
   }
 
   /** The node that may change the cluster record. Undefined: this node knows none. */
@@ -268,26 +275,17 @@ export class ScoredDirector implements Director {
     return { waiting: joined(`${gone.text}; ${next}`, gone) };
   }
 
-  private decide(order: Order): Decided {
+  private decide(order: Order, placement: SlicedPlacement): Decided | undefined {
     const { groups, world } = order;
     const rules = this.init.rules();
     const scores = this.init.elections.admitted(this.init.scores(), order);
-    const state = this.stateBy(rules, world, undefined, scores);
-    const { version } = this.init.record();
+    const places = placement.advance(rules, this.stateBy(rules, world, undefined, scores));
+    if (places === undefined) return undefined;
+    const assigned =
+      (places === this.#places ? this.decided?.assigned : undefined) ?? assignmentOf(groups, places);
+    this.#places = places;
     const claims = new Map(groups.map(({ spec, claim }) => [spec.key, claim]));
-    const known = JSON.stringify({ ...state, nowMs: 0 });
-    const isSame = this.decided?.known === known && this.decided.rules === rules;
-    if (this.decided !== undefined && isSame && world.nowMs < this.decided.againAtMs)
-      return { ...this.decided, version, claims };
-    const placement = place(rules, state);
-    return {
-      known,
-      rules,
-      version,
-      claims,
-      assigned: assignmentOf(groups, placement),
-      againAtMs: placement.againAtMs,
-    };
+    return { assigned, claims, version: this.init.record().version, againAtMs: places.againAtMs };
   }
 
   /** The actions to which other rules would lead now. */
@@ -332,8 +330,8 @@ export class ScoredDirector implements Director {
 
   /** Why the change that results in `record` cannot take effect now. Undefined: it can, or this node does not decide. */
   obstacleTo(change: RecordChange, record: ClusterRecord): string | undefined {
-    const { decided, world } = this;
-    if (decided === undefined || world === undefined) return undefined;
+    const { world } = this;
+    if ((this.decided ?? this.#placement) === undefined || world === undefined) return undefined;
     // Whether the groups of a silent node can move is known only when it is dead, or heard again.
     if (world.peers.some((peer) => isFading(peer, world))) return undefined;
     const rules = this.init.rules();
@@ -446,9 +444,6 @@ interface Decided {
   readonly assigned: ReadonlyMap<string, Assigned>;
   /** By group: the claim that the decision was based on. */
   readonly claims: ReadonlyMap<string, Claim>;
-  /** The state that the decision was based on, as text. */
-  readonly known: string;
-  readonly rules: PlacementRules;
   /** The version of the cluster record. */
   readonly version: number;
   readonly againAtMs: number;

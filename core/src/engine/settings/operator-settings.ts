@@ -14,7 +14,7 @@ import type {
 import { type Answer, PendingRequests } from "../operator-requests.js";
 import { cannotServe, everyNodeBut, firstOnes } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
-import { place, whyNotPlaced } from "../rules/place.js";
+import { finished, placing, whyNotPlaced } from "../rules/place.js";
 import { groupNames, type PlacementState, situationOf } from "../rules/situation.js";
 
 interface Wanted {
@@ -407,7 +407,8 @@ function whyNotLeft(
   of: { readonly group?: string; readonly node: string },
 ): string | undefined {
   const { rules, state, record } = changed;
-  const { instances } = place(rules, state);
+  if (!hasHindrances(state)) return undefined;
+  const { instances } = finished(placing(rules, state));
   const stays = whyItStays(changed, of, instances);
   if (stays !== undefined) return stays;
   const situation = situationOf(rules, state);
@@ -428,6 +429,16 @@ function whyNotLeft(
   return undefined;
 }
 
+/** Without any, the groups need not be placed in order to judge a change, which takes long with many. */
+function hasHindrances({ obstacles = [], maintenance, nodes, running }: PlacementState): boolean {
+  const isOutOfHand = nodes.some(({ standing }) => standing === "maintenance" || standing === "unreachable");
+  return (
+    isOutOfHand ||
+    obstacles.length + maintenance.length > 0 ||
+    running.some(({ condition }) => condition === "stuck")
+  );
+}
+
 export function noSuccessor(group: string, why: string): string {
   return `no other node can serve ${group} now: ${why}; to stop it all the same, run \`systole disable ${group}\``;
 }
@@ -436,7 +447,7 @@ export function noSuccessor(group: string, why: string): string {
 function whyItStays(
   { rules, state, record }: Changed,
   of: { readonly group?: string; readonly node?: string },
-  instances = place(rules, state).instances,
+  instances = hasHindrances(state) ? finished(placing(rules, state)).instances : [],
 ): string | undefined {
   for (const { group, node, leftAlone, why } of instances) {
     const isMeant = group === (of.group ?? group) && node === (of.node ?? node);

@@ -204,6 +204,9 @@ function groupRows(group: Group, hasHome: boolean): readonly (Row | Sentence)[] 
     stateRow(`  ${group.key}`, group.state, place),
     ...resourceRows(group),
     { text: group.why, indent: "    " },
+    ...(group.warmStandby?.state === "started"
+      ? [{ text: `warm standby on ${group.warmStandby.node}`, indent: "    " }]
+      : []),
     ...rememberedRows(group),
   ];
 }

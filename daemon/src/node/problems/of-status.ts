@@ -64,6 +64,14 @@ export const STATUS_PROBLEMS = {
     advice: CLEAN_UP,
     ofCluster: true,
   },
+  "warm-failed": {
+    text: "{node} is no warm standby of {group}[: {reason}]",
+    matters: "a takeover waits for the start of the service, which may fail again",
+    advice:
+      "let the service start without the group's address, or remove `warm`; `systole cleanup {group}` tries again",
+    permitsUpdate: true,
+    ...OF_A_GROUP,
+  },
   "resource-in-doubt": {
     text: "{node} cannot tell whether {resource} works, and leaves it as it is: {reason}",
     matters: "a failure of the resource may go unnoticed",

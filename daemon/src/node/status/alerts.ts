@@ -33,6 +33,7 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     ...serviceAlerts(status),
     ...recordAlerts(status),
     ...failureAlerts(status),
+    ...warmAlerts(status),
     ...doubtAlerts(status),
     // Two features may find the same.
     ...new Map(others.map((alert) => [alert.text, alert])).values(),
@@ -368,6 +369,14 @@ function failureAlerts({ groups }: Situation): readonly Alert[] {
       ...(nodes === "" ? [] : [newAlert("group-failed-elsewhere", [key], { ...names, nodes })]),
     ];
   });
+}
+
+function warmAlerts({ groups }: Situation): readonly Alert[] {
+  return groups.flatMap(({ key: group, warmStandby: warm }) =>
+    warm?.state === "failed"
+      ? newAlert("warm-failed", [group], { group, node: warm.node, reason: warm.reason })
+      : [],
+  );
 }
 
 function doubtAlerts({ node, groups }: Situation): readonly Alert[] {

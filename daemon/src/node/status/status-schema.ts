@@ -77,6 +77,14 @@ const Group = v.object({
     v.array(v.object({ node: v.string(), reason: v.string() })),
     "the nodes that cannot serve the group now, for a cause outside it; absent: none",
   ),
+  warmStandby: optional(
+    v.object({
+      node: v.string(),
+      state: v.picklist(["started", "failed"]),
+      reason: optional(v.string(), "why they have failed"),
+    }),
+    "the node on which the services of a group with `warm: true` wait for a takeover; absent: none",
+  ),
   unservedMs: optional(
     Count,
     "how long the group has not been served, or has had no promoted copy although it needs one, as far as this daemon has seen; absent: it is served",
