@@ -149,6 +149,8 @@ cut: how often a lasting connection was cut, of two: a download, and one with a 
 const SETTLE_MS = { systole: 1500, heartbeat: 4000, keepalived: 1500 } as const;
 const TIMEOUT_MS = { systole: 20_000, heartbeat: 60_000, keepalived: 8000 } as const;
 const QUIET_MS = 3000;
+/** A daemon that has just started still checks its node. */
+const REST_MS = 10_000;
 const DRAIN_LIMIT_MS = 60_000;
 /** After this silence the client notices that a connection was cut. */
 const SILENT_MS = 1100;
@@ -189,6 +191,7 @@ async function measure(
     const lasting = await LastingConnections.open(lab);
     if (fault !== undefined) {
       const started = await measureAct(lab, lasting, act("cold-start"), implementation);
+      await pause(REST_MS);
       return [started.ok ? await measureAct(lab, lasting, fault, implementation) : started];
     }
     const measurements: Measurement[] = [];
