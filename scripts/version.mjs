@@ -1,5 +1,5 @@
-// The version of a build, as docs/install.md describes it. Builds are ordered by time, because a shallow clone and an archive cannot count commits. Builds
-// are ordered by the time of their commit, because a shallow clone and a source archive cannot count commits.
+// The version of a build, as docs/install.md describes it. Builds are ordered by the time of their commit, because a shallow clone and a source
+// archive cannot count commits.
 // Usage: node scripts/version.mjs [DIRECTORY]
 import { spawnSync } from "node:child_process";
 import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";

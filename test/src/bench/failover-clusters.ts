@@ -14,7 +14,7 @@ import type { BenchOptions } from "./comparison.js";
 export const TIMINGS = {
   ordinary: { keepaliveMs: 100, deadAfterMs: 1000, advertMs: 280 },
   fast: { keepaliveMs: 20, deadAfterMs: 100, advertMs: 30 },
-  defaults: { keepaliveMs: 200, deadAfterMs: 2000, advertMs: 1000 },
+  defaults: { keepaliveMs: 200, deadAfterMs: 4000, advertMs: 1000 },
 } as const;
 
 /**
