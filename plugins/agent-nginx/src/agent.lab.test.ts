@@ -4,7 +4,9 @@ import { chmod, readdir, rm, writeFile } from "node:fs/promises";
 import { createServer, connect } from "node:net";
 import { join } from "node:path";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
+import { RecordingLogger } from "@systole/sdk/testkit";
 import { describe, expect, test } from "vitest";
+import { NginxAgent } from "./nginx-agent.js";
 import {
   nginxFixture,
   freePort,
@@ -82,6 +84,17 @@ describe.runIf(mayUseNginx)("start", () => {
     expect(otherServer.listening).toBe(true);
     await new Promise((resolve) => otherServer.close(resolve));
     expect(await start()).toEqual(running);
+  });
+
+  test("starts although `nginx -t` has its port at that moment", async () => {
+    const test = createServer();
+    await new Promise<void>((resolve) => test.listen(fixture.site.port, "127.0.0.1", resolve));
+    // The agent pauses only when it has seen the socket.
+    const clock = new NodeClock();
+    const wakeAt = clock.wakeAt.bind(clock);
+    clock.wakeAt = (...wish) => (test.close(), wakeAt(...wish));
+    const agent = new NginxAgent(new NodeProcesses(), new RecordingLogger(), clock);
+    expect(await agent.start(fixture.site.resource, live())).toEqual(running);
   });
 
   test("is checked by validate, which names what would prevent nginx from starting again", async () => {

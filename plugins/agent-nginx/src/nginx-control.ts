@@ -47,6 +47,9 @@ const TEST_TIMEOUT_MS = 60_000;
 const LAUNCH_TIMEOUT_MS = 60_000;
 /** A new master is recognised by its title. This is the time that it may need to set the title. */
 const TITLE_WITHIN_MS = 50;
+/** `nginx -t` listens for a moment, and the daemon or an operator may run it at any time. So a start waits this long for a port that is taken. */
+const TEST_LISTENS_MS = 500;
+const LOOK_AGAIN_MS = 20;
 /** Number of times that a stop looks again for remaining or new processes. */
 const STOP_ROUNDS = 3;
 /** How long a stop waits after SIGQUIT, and again after SIGTERM. This is short, because long requests were drained before. */
@@ -180,7 +183,12 @@ export class SiteControl {
       if (ended !== undefined) return ended;
     }
     await removeUnixSockets(site.configuration);
-    const [foreign] = before.foreign;
+    let [foreign] = before.foreign;
+    const untilMs = this.#clock.nowMs() + TEST_LISTENS_MS;
+    while (foreign !== undefined && this.#clock.nowMs() < untilMs && !signal.aborted) {
+      await pause(this.#clock, LOOK_AGAIN_MS, signal);
+      [foreign] = (await survey(site)).foreign;
+    }
     return foreign === undefined ? undefined : failed(await foreignSocketProblem(foreign));
   }
 
