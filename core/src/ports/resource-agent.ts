@@ -118,6 +118,8 @@ export interface OperationOptions {
    * do this now changes nothing, and answers with the state.
    */
   readonly handover?: boolean;
+  /** With `handover`: this node stands by, so it lacks the group's addresses. The call is repeated at the monitor interval. */
+  readonly standby?: boolean;
   /** Of `status`, for a resource that was started here: the pause between its checks, and whether it should be promoted. Absent: a single check. */
   readonly monitor?: { readonly everyMs: number; readonly role?: "promoted" };
   /** With `needsNotifications`, of `notify` and of the actions that are notified: the transition that the operation belongs to. */

@@ -240,6 +240,8 @@ export interface AgentOrder extends Pick<OperationOptions, "monitor" | "transiti
   readonly restarts?: boolean;
   /** Of `warm`: see `OperationOptions.handover`. Absent: false. */
   readonly handover?: boolean;
+  /** Of `warm`: see `OperationOptions.standby`. Absent: false. */
+  readonly standby?: boolean;
 }
 
 export type PolicyOutput =

@@ -325,6 +325,33 @@ describe("a planned move", () => {
     expect(reports.map(([, result]) => result)).toEqual([idle, running, idle]);
   });
 
+  it.each([
+    ["has ended", running, stopped, { ok: false, kind: "error", reason: "it has ended" }],
+    [
+      "hangs",
+      running,
+      { ok: true, state: "failed", reason: "no answer" },
+      { ok: false, kind: "error", reason: "no answer" },
+    ],
+    ["runs", running, running, idle],
+    ["never says that it runs", stopped, stopped, idle],
+  ] as const)(
+    "checks a warm standby that %s, and does not start it twice",
+    async (_, first, second, report) => {
+      const standBy = { ...order("web", "warm"), standby: true };
+      operations.run(1, standBy);
+      call(0).end(running);
+      await settled();
+      call(1).end(first);
+      await settled();
+      operations.run(2, standBy);
+      call(2).end(second);
+      await settled();
+      expect(asked()).toEqual(["start web", "status web", "status web"]);
+      expect(reports.map(([, result]) => result)).toEqual([idle, report]);
+    },
+  );
+
   it("neither releases nor stops a service that another group still uses", async () => {
     const spec = { name: "nginx", args: [], parameters: {} };
     const base = agentOf();

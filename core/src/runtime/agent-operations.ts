@@ -85,6 +85,8 @@ export class Operations {
   private readonly fewAtOnce: FewAtOnce;
   private readonly inSlices: InSlices;
   private readonly services = new SharedServices();
+  /** Services whose status has confirmed that they run on a warm standby. */
+  private readonly seenWarm = new WeakSet<ResourceSpec>();
   /** By the configured name of the service. One that has ended stays, so that an agent which still names it causes no loop. */
   private readonly mainProcesses = new Map<string, { readonly pid: number; readonly unwatch: () => void }>();
   private isClosed = false;
@@ -190,7 +192,7 @@ export class Operations {
     const target = this.resources.get(resource);
     if (target === undefined || queue === undefined)
       return Promise.resolve({ ok: false, kind: "error", reason: `no such resource: ${resource}` });
-    const { monitor, transition, notification } = order;
+    const { monitor, transition, notification, standby } = order;
     const perform = async (signal: AbortSignal, limitTo: (ms: number) => void): Promise<OperationResult> => {
       const { spec, agent } = target;
       if (order.isDefaultTimeout === true && !urgent && agent.timeLimitMs !== undefined) {
@@ -201,6 +203,7 @@ export class Operations {
         node: this.init.node,
         withinMs: operation.timeoutMs,
         ...(monitor && { monitor }),
+        ...(standby && { standby }),
         ...(transition && { transition }),
         ...(notification && { notification }),
       };
@@ -227,14 +230,27 @@ export class Operations {
     const { services } = this;
     const before = services.use(spec, order.resource, "idle");
     if (services.serves(spec)) return IDLE;
-    if (agent.supports.handover === true) return performed(target, order, options, signal);
-    if (before === "serves") return IDLE;
     const ask = (action: AgentAction): Promise<OperationResult> =>
-      performed(target, { ...order, action, handover: false }, options, signal);
-    // A warm standby repeats this operation, and not every script can be started twice.
-    const found = before === "idle" ? await ask("status") : undefined;
-    const result = found?.ok === true && found.state === "running" ? found : await ask("start");
-    return result.ok ? IDLE : result;
+      performed(target, { ...order, action, handover: action === "warm" }, options, signal);
+    const isNative = agent.supports.handover === true;
+    const isStandby = order.standby === true;
+    if (isStandby && before === "idle")
+      return this.failureOfWarm(spec, await ask("status")) ?? (isNative ? ask("warm") : IDLE);
+    // Not every script can be started twice.
+    if (!isNative && (before === "serves" || (before === "idle" && isAlive(await ask("status")))))
+      return IDLE;
+    const result = await ask(isNative ? "warm" : "start");
+    if (!result.ok) return result;
+    return (
+      (isStandby ? this.failureOfWarm(spec, await ask("status")) : undefined) ?? (isNative ? result : IDLE)
+    );
+  }
+
+  /** A script may never say that it runs, so its "stopped" counts only after it has. */
+  private failureOfWarm(spec: ResourceSpec, found: OperationResult): OperationResult | undefined {
+    if (isAlive(found)) return void this.seenWarm.add(spec);
+    const hasFailed = found.ok && (found.state === "failed" || this.seenWarm.has(spec));
+    return hasFailed ? { ok: false, kind: "error", reason: found.reason ?? "it has ended" } : undefined;
   }
 
   private queueOf({ resource, action }: AgentOrder): ResourceQueue | undefined {
@@ -249,6 +265,10 @@ export class Operations {
     this.queues.set(name, queue);
     return queue;
   }
+}
+
+function isAlive(found: OperationResult): boolean {
+  return found.ok && (found.state === "running" || found.idle === true);
 }
 
 function isAddress(target: Target | undefined): boolean {

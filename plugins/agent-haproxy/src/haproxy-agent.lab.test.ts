@@ -151,6 +151,32 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
     expect([await page(), (await processes()).length]).toEqual(["one", 2]);
   });
 
+  test("as a warm standby loads copied files at once, and fails if it cannot", async () => {
+    const standBy = () => agent.warm(resource, signal, { handover: true, standby: true });
+    await standBy();
+    await configure("two");
+    await agent.reload(resource, signal);
+    await expect.poll(page).toBe("two");
+    await configure("three words");
+    expect(await agent.reload(resource, signal)).toMatchObject({ ok: true });
+    expect(await standBy()).toMatchObject({ ok: false });
+  });
+
+  test.each([
+    ["a takeover", () => agent.start(resource, signal)],
+    ["a planned move", () => agent.warm(resource, signal, { handover: true })],
+  ])("forgets at %s which servers it could not reach as a warm standby", async (_, takeOver) => {
+    const { port: backendPort } = backend.address() as AddressInfo;
+    await writeFile(config, (await readFile(config, "utf8")).replace(/server one \S+/, "$& check inter 1h"));
+    backend.close();
+    await agent.warm(resource, signal, { handover: true, standby: true });
+    await expect.poll(() => page("/app")).toContain("No server is available");
+    await once(backend.listen(backendPort, "127.0.0.1"), "listening");
+    expect(await page("/app")).toContain("No server is available");
+    await takeOver();
+    await expect.poll(() => page("/app")).toBe("ab");
+  });
+
   test("loads a changed configuration only on request, and only a valid one", async () => {
     await agent.start(resource, signal);
     await configure("two");

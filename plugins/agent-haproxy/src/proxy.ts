@@ -71,6 +71,7 @@ export async function proxyOf(
     lines,
     files: [...new Set([...sources, ...(await filesAt(namedPaths(lines), /^[^.]/))])],
     reloadsOnChange: given["reload"] === "on-change",
+    hasHealthChecks: lines.some((words) => words.includes("check")),
     problems,
   };
 }

@@ -117,10 +117,10 @@ describe.each([
     const seen = () => NODES.map((name) => cluster.view(name).groups[0]?.warmStandby);
     expect(seen()).toEqual(NODES.map(() => ({ node: "bravo", state: "started" })));
     cluster.failures.set("bravo nginx warm", { ok: false, kind: "error", reason: "cannot bind" });
-    cluster.run(11_000);
-    const reason = "nginx does not start: cannot bind";
+    cluster.run(15_000);
+    const reason = "nginx: cannot bind";
     expect(seen()).toEqual(NODES.map(() => ({ node: "bravo", state: "failed", reason })));
-    expect([steps("bravo"), warm()]).toEqual([["warm nginx", "stop nginx"], []]);
+    expect([steps("bravo"), warm()]).toEqual([["warm nginx", "stop nginx", "warm nginx", "stop nginx"], []]);
     cluster.failures.clear();
     cluster.run(31_000);
     expect([seen()[0]?.state, warm(), steps("alpha")]).toEqual(["started", ["bravo"], []]);

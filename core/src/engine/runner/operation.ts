@@ -119,6 +119,7 @@ export class CurrentOperations {
     const how = {
       ...((step === "stop" || step === "quit") && ofStops),
       ...((step === "preheat" || step === "prepare" || step === "release") && { handover: true }),
+      ...(step === "preheat" && { standby: true }),
     };
     for (const member of members) {
       if (step === "start") member.state = "starting";
@@ -180,7 +181,7 @@ export class CurrentOperations {
     member: Member,
     action: AgentAction,
     id: number,
-    { urgent = false, restarts = false, handover = false, monitor }: Partial<AgentOrder> = {},
+    { urgent = false, restarts = false, handover = false, standby, monitor }: Partial<AgentOrder> = {},
   ): void {
     const limited = handover ? "start" : action;
     const isDefault = limited !== "drain" && member.rules.operationTimeoutMs[limitOf(limited)] === undefined;
@@ -192,7 +193,13 @@ export class CurrentOperations {
       ...(isDefault && { isDefaultTimeout: true }),
     };
     const how = { ...(urgent && { urgent }), ...(restarts && { restarts }), ...(handover && { handover }) };
-    this.init.emit({ kind: "agent.run", ...order, ...how, ...(monitor && { monitor }) });
+    this.init.emit({
+      kind: "agent.run",
+      ...order,
+      ...how,
+      ...(standby && { standby }),
+      ...(monitor && { monitor }),
+    });
   }
 }
 

@@ -80,12 +80,13 @@ export class WarmStandby {
   ended({ member, step, cancelled }: Operation, result: OperationResult, nowMs: number): void {
     if (step === "warm") member.isKeptWarm = result.ok && result.idle === true;
     if (cancelled) return;
-    if (!result.ok && (step === "warm" || this.outcome?.state !== "failed"))
+    const reason = `${member.name}: ${result.reason}`;
+    if (!result.ok && (step === "warm" || reason !== this.outcome?.reason))
       this.event("resource.warm-failed", member, { reason: result.reason });
     if (step === "warm") return;
     if (result.ok) return this.started(member, nowMs);
-    this.outcome = { state: "failed", reason: `${member.name} does not start: ${result.reason}` };
-    this.againAtMs = nowMs + LIMITS.startRetryMs;
+    this.againAtMs = nowMs + (this.outcome?.state === "started" ? LIMITS.holdDownMs : LIMITS.startRetryMs);
+    this.outcome = { state: "failed", reason };
   }
 
   private started(member: Member, nowMs: number): void {

@@ -180,10 +180,15 @@ function dangersOf(target: Target, model: ClusterModel, status: StatusDocument):
   if (fault === "kill-daemon" && model.watchdog !== undefined)
     dangers.push({ name: "node-fenced", text: `the watchdog of ${owner} will reset its machine` });
   // A node that is cut off may also start the groups of its peers.
+  const mayRunTwice = new Set(
+    model.groups.flatMap(({ resources }) => resources.flatMap((one) => (one.canHandOver ? one.name : []))),
+  );
   const stateful = status.groups
     .filter(({ copyOf, role }) => copyOf === undefined || role === "promoted")
     .filter((group) => fault === "cut-link" || group.owner === owner)
-    .flatMap(({ resources }) => resources.filter(({ agent }) => !STATELESS.has(agent)))
+    .flatMap(({ resources }) =>
+      resources.filter(({ agent, name }) => !STATELESS.has(agent) && !mayRunTwice.has(name)),
+    )
     .flatMap(({ name }) => (replicationOf(name, status) === undefined ? name : []));
   if (stateful.length > 0)
     dangers.push({

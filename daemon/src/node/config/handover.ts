@@ -37,7 +37,8 @@ export function checkHandovers(
 
 /** Refuses `warm: true` where it would have no effect. */
 export function checkWarmGroups(
-  { settings: { groups = {}, constraints = [] }, place }: SystoleSettings,
+  { settings: { groups = {}, constraints = [], resources = {} }, place }: SystoleSettings,
+  meanings: ReadonlyMap<string, ResourceMeaning>,
   problems: Problems,
 ): void {
   const constrained = new Set(
@@ -48,11 +49,16 @@ export function checkWarmGroups(
       after,
     ]),
   );
-  for (const [name, { warm, clone, promotable }] of Object.entries(groups)) {
-    if (warm !== true || ((clone ?? promotable) === undefined && !constrained.has(name))) continue;
-    const why = constrained.has(name)
-      ? "is named in a constraint, so it may not be able to run on the next node"
-      : "has copies already";
+  for (const [name, { warm, clone, promotable, resources: members }] of Object.entries(groups)) {
+    const service = members.find((one) => meanings.get(one)?.agent !== "ipaddr");
+    const why = [
+      constrained.has(name) && "is named in a constraint, so it may not be able to run on the next node",
+      (clone ?? promotable) !== undefined && "has copies already",
+      service !== undefined &&
+        resources[service]?.handover === false &&
+        `has \`handover: false\` for ${service}`,
+    ].find(Boolean);
+    if (warm !== true || why === undefined) continue;
     problems.error(
       place("groups", name, "warm"),
       "yaml.contradiction",

@@ -279,7 +279,7 @@ function checked(reading: Reading, written: Written): LoadedConfig {
     checkSystoleYaml(systoleYaml, groups, cluster.pings.length, found);
     checkInstances(systoleYaml, groups, resolutions, found);
     checkHandovers(systoleYaml, resolutions, found);
-    checkWarmGroups(systoleYaml, found);
+    checkWarmGroups(systoleYaml, resolutions, found);
     checkParameterFiles(systoleYaml, resolutions, found);
     const isExecutableFile = (path: string): boolean => machine.isExecutableFile(path);
     checkFencing(systoleYaml, { self: self.name, cluster, isExecutableFile }, found);

@@ -68,7 +68,7 @@ export const STATUS_PROBLEMS = {
     text: "{node} is no warm standby of {group}[: {reason}]",
     matters: "a takeover waits for the start of the service, which may fail again",
     advice:
-      "let the service start without the group's address, or remove `warm`; `systole cleanup {group}` tries again",
+      "`systole events` on {node} has the whole reason; if the service needs the group's address to start, remove `warm`",
     permitsUpdate: true,
     ...OF_A_GROUP,
   },

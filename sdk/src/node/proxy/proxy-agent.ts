@@ -39,6 +39,8 @@ export interface ProxySetup {
   readonly reloadsOnChange: boolean;
   /** It also runs on nodes that do not serve its group. Absent: only for a planned move. */
   readonly isKeptWarm?: boolean;
+  /** It remembers which of its servers are down. Without the group's addresses it may be wrong about that, so a warm standby is reloaded before it serves. */
+  readonly hasHealthChecks?: boolean;
 }
 
 /** What the process table shows of a proxy. */
@@ -70,6 +72,8 @@ export abstract class ProxyAgent<
   readonly supports: ResourceAgent["supports"] = { announce: false, handover: true };
   /** By resource: the last changed files that were logged. */
   readonly #reported = new Map<string, { readonly digest: string; readonly atMs: number }>();
+  /** The resources that are idle because this node stands by. */
+  readonly #standingBy = new Set<string>();
 
   constructor(
     private readonly name: string,
@@ -119,7 +123,7 @@ export abstract class ProxyAgent<
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.operate(resource, signal, async (setup) =>
-      this.#bringUp(resource, setup, await this.#examine(setup, signal), false, signal),
+      this.#bringUp(resource, setup, await this.#examine(setup, signal), "serves", signal),
     );
   }
 
@@ -128,6 +132,7 @@ export abstract class ProxyAgent<
       const failure = await this.end(setup, options?.urgent === true, signal);
       if (failure !== undefined) return failure;
       this.#reported.delete(resource.name);
+      this.#standingBy.delete(resource.name);
       await removeNote(setup.notePath);
       return STOPPED;
     });
@@ -159,7 +164,8 @@ export abstract class ProxyAgent<
       if (!isMove && setup.isKeptWarm !== true) return STOPPED;
       const found = await this.survey(setup, signal);
       if (found.state === "stopped" || (await this.isIdle(setup))) {
-        const result = await this.#bringUp(resource, setup, found, true, signal);
+        const use = options?.standby === true ? "stands-by" : "idle";
+        const result = await this.#bringUp(resource, setup, found, use, signal);
         return result.ok && !isMove ? { ...result, idle: true } : result;
       }
       if (!isMove || !isRunning(found)) return { ok: true, state: found.state };
@@ -178,12 +184,18 @@ export abstract class ProxyAgent<
     return isDeepStrictEqual(others(before), others(after));
   }
 
-  /** With `options` only a parameter has changed, which each operation reads anew. An idle proxy loads its files when it begins to serve. */
+  /** With `options` only a parameter has changed, which each operation reads anew. An idle proxy loads its files when it begins to serve, a warm standby at once. */
   reload(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult> {
     if (options !== undefined) return this.status(resource, signal);
     return this.operate(resource, signal, async (setup) => {
       const [found, note] = [await this.survey(setup, signal), await readProxyNote(setup.notePath)];
-      if (!isRunning(found) || note?.isIdle === true) return STOPPED;
+      if (!isRunning(found)) return STOPPED;
+      if (note?.isIdle === true) {
+        // The files may be good, and need the group's addresses. So a refusal is no failure of this operation.
+        if (this.#standingBy.has(resource.name) && (await this.hasChanged(setup, found)))
+          await this.#loadAndLog(resource, setup, found, signal);
+        return STOPPED;
+      }
       // Copied files may have old times, so only the note can tell that they are loaded.
       const isLoaded = note?.worker === nameOf(found.worker) && note.digest === (await digestOf(setup.files));
       return (
@@ -275,12 +287,17 @@ export abstract class ProxyAgent<
     resource: ResourceSpec,
     setup: Setup,
     found: State,
-    isIdle: boolean,
+    use: "serves" | "idle" | "stands-by",
     signal: AbortSignal,
   ): Promise<OperationResult> {
+    const isIdle = use !== "serves";
+    const endsStandby = use !== "stands-by" && this.#standingBy.delete(resource.name);
+    if (use === "stands-by") this.#standingBy.add(resource.name);
     if (isRunning(found)) {
-      const loads = (await this.isIdle(setup)) && (await this.hasChanged(setup, found));
-      if (loads) await this.#loadAndLog(resource, setup, found, signal);
+      const isMisled = endsStandby && setup.hasHealthChecks === true;
+      const loads = isMisled || ((await this.isIdle(setup)) && (await this.hasChanged(setup, found)));
+      const refusal = loads ? await this.#loadAndLog(resource, setup, found, signal) : undefined;
+      if (refusal !== undefined && use === "stands-by") return refusal;
       await this.#note(setup, loads ? await this.survey(setup, signal) : found, isIdle);
       return isIdle ? STOPPED : resultOf(found);
     }
@@ -312,7 +329,7 @@ export abstract class ProxyAgent<
     const [last, atMs] = [this.#reported.get(resource.name), this.clock.nowMs()];
     if (onDisk === loaded || (last?.digest === onDisk && atMs - last.atMs < REPORT_INTERVAL_MS)) return;
     this.#reported.set(resource.name, { digest: onDisk, atMs });
-    if (setup.reloadsOnChange) return this.#loadAndLog(resource, setup, found, signal);
+    if (setup.reloadsOnChange) return void (await this.#loadAndLog(resource, setup, found, signal));
     const advice = `reload ${this.name}, or set reload=on-change`;
     this.log.info(`${this.name}.configuration-changed`, {
       resource: resource.name,
@@ -326,11 +343,12 @@ export abstract class ProxyAgent<
     setup: Setup,
     found: Running<State>,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<FailedOperation | undefined> {
     const fields = { resource: name, file: setup.config };
     const refusal = await this.#load(setup, found, signal);
     if (refusal === undefined) this.log.info(`${this.name}.reloaded`, fields);
     else this.log.warn(`${this.name}.reload-refused`, { ...fields, why: refusal.reason });
+    return refusal;
   }
 
   async #load(
