@@ -3,7 +3,6 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runAct, type Act } from "../lab-kit/acts.js";
 import { NODE_NAMES, type NodeName, type Variant } from "../lab-kit/cluster-files.js";
-import { processesOfNamespace } from "../lab-kit/host.js";
 import type { Lab } from "../lab-kit/lab.js";
 import { type PairOptions, openPair } from "../lab-kit/pair.js";
 import type { Implementation } from "../lab-kit/programs.js";
@@ -127,11 +126,7 @@ export class ChainRun {
   /** The nodes that users reach and on which nginx runs. */
   private nginxOn(): string {
     return NODE_NAMES.filter(
-      (name) =>
-        this.lab.isReachable(name) &&
-        processesOfNamespace(this.lab.node(name).host.pid).some(
-          ({ program, state }) => program === "nginx" && state !== "Z",
-        ),
+      (name) => this.lab.isReachable(name) && this.lab.node(name).nginx().length > 0,
     ).join(" and ");
   }
 

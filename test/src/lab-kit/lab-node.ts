@@ -119,6 +119,11 @@ export class LabNode {
     return this.host.processes().filter((one) => one.state !== "Z" && this.program.isDaemon(one));
   }
 
+  /** The master and the workers. Not `nginx -t`, which a daemon may run at any time. */
+  nginx(): HostProcess[] {
+    return this.host.processes().filter(({ commandLine }) => commandLine.startsWith("nginx: "));
+  }
+
   /** True from its start on, also while the process is still the shell that becomes the daemon. */
   isLaunched(): boolean {
     return (this.daemon !== undefined && !hasEnded(this.daemon)) || this.daemonProcesses().length > 0;

@@ -156,10 +156,7 @@ describeInLab("fencing", () => {
   it("on-fail: fence: a node whose service failed loses its power before the other node serves", async () => {
     const sinceMs = monotonicMs();
     const before = lab.power.orders("off").length;
-    const nginx = lab
-      .node("master")
-      .host.processes()
-      .filter(({ program, state }) => program === "nginx" && state !== "Z");
+    const nginx = lab.node("master").nginx();
     for (const { pid } of nginx) sendSignal(pid, "SIGKILL");
     expect(await takenOver("cluster1")).toBe("cluster1");
     expect(lab.power.orders("off").slice(before)).toMatchObject([{ by: "cluster1", node: "master" }]);

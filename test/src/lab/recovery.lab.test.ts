@@ -31,11 +31,7 @@ describeInLab("a service that fails", () => {
     await settledOn(lab, "master");
   });
 
-  const nginx = (): HostProcess[] =>
-    lab
-      .node("master")
-      .host.processes()
-      .filter(({ program, state }) => program === "nginx" && state !== "Z");
+  const nginx = (): HostProcess[] => lab.node("master").nginx();
 
   const endNginx = (): void => {
     for (const { pid } of nginx()) sendSignal(pid, "SIGKILL");

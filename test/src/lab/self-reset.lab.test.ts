@@ -45,10 +45,7 @@ describeInLab("a node with a watchdog", () => {
   });
 
   it("stops feeding it when its service is out of control, and does not disarm it, not even when the daemon stops", async () => {
-    const nginx = lab
-      .node("master")
-      .host.processes()
-      .filter(({ program, state }) => program === "nginx" && state !== "Z");
+    const nginx = lab.node("master").nginx();
     for (const { pid } of nginx) sendSignal(pid, "SIGKILL");
     await logged("watchdog.starved");
     const last = deviceText().length;

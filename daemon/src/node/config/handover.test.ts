@@ -4,10 +4,10 @@ import { Problems } from "./problem.js";
 import { parseSystoleYaml } from "./systole-yaml/parse-systole-yaml.js";
 
 it.each([
-  ["", "", undefined],
-  ["", "constraints: [{ apart: [web, other] }]", "web is named in a constraint"],
-  [", clone: {}", "", "web has copies already"],
-  ["", "resources: { nginx: { handover: false } }", "web has `handover: false` for nginx"],
+  ["", "", /^$/],
+  ["", "constraints: [{ apart: [web, other] }]", /^web is named in a constraint/],
+  [", clone: {}", "", /^web has copies already/],
+  ["", "resources: { nginx: { handover: false } }", /^web has `handover: false` for nginx/],
 ])("refuses `warm: true` only where it has no effect: %s%s", (keys, more, said) => {
   const { value } = parseSystoleYaml(
     `groups: { web: { resources: [nginx], warm: true${keys} } }\n${more}`,
@@ -15,5 +15,5 @@ it.each([
   );
   const problems = new Problems("file");
   checkWarmGroups(value, new Map(), problems);
-  expect(problems.found.map(({ message }) => message)).toEqual(said ? [expect.stringContaining(said)] : []);
+  expect(problems.found.map(({ message }) => message).join()).toMatch(said);
 });

@@ -5,7 +5,6 @@ import { type HolderLog, holdsAddress } from "../../lab-kit/address-holders.js";
 import { exchangeKeys } from "../../lab-kit/cluster-commands.js";
 import { CLUSTER_ADDRESS } from "../../lab-kit/cluster-files.js";
 import type { StatusDocument } from "../../lab-kit/daemon-status.js";
-import type { HostProcess } from "../../lab-kit/host.js";
 import { Lab } from "../../lab-kit/lab.js";
 import { powerFiles } from "../../lab-kit/power.js";
 import { LabError, waitFor } from "../../lab-kit/wait.js";
@@ -222,12 +221,7 @@ function groupProblems(cluster: Exerciser, group: Group, hasQuorum: boolean): re
 /** True when a node runs the service of a group. */
 export function serves(cluster: Exerciser, name: Name, { service }: Group): boolean {
   if (service.kind === "mark") return cluster.lab.node(name).has(service.path);
-  return nginxOn(cluster, name).length > 0;
-}
-
-export function nginxOn(cluster: Exerciser, name: Name): readonly HostProcess[] {
-  const all = cluster.lab.node(name).host.processes();
-  return all.filter(({ program, state }) => program === "nginx" && state !== "Z");
+  return cluster.lab.node(name).nginx().length > 0;
 }
 
 /** The nodes that have the address of a group. */

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect } from "vitest";
 import { sendSignal } from "../../../lab-kit/host.js";
 import { pause } from "../../../lab-kit/wait.js";
-import { FreshLog, holdersOf, nginxOn, serves, type Exerciser } from "../cluster.js";
+import { FreshLog, holdersOf, serves, type Exerciser } from "../cluster.js";
 import type { DoneClass, Stage } from "../run-classes.js";
 import { DEAD_MS, KEEPALIVE_MS, NAMES, type Group, type Name } from "../three-nodes.js";
 
@@ -16,11 +16,18 @@ const STATE = "/var/lib/systole";
 /** The service of a group ends by itself; the cluster starts it again on the same node. */
 async function failService(cluster: Exerciser, group: Group): Promise<void> {
   const { home, service } = group;
-  const before = nginxOn(cluster, home).map(({ pid }) => pid);
+  const before = cluster.lab
+    .node(home)
+    .nginx()
+    .map(({ pid }) => pid);
   if (service.kind === "mark") cluster.lab.node(home).remove(service.path);
   else for (const pid of before) sendSignal(pid, "SIGKILL");
   const isRestarted = (): boolean =>
-    service.kind === "mark" || nginxOn(cluster, home).every(({ pid }) => !before.includes(pid));
+    service.kind === "mark" ||
+    cluster.lab
+      .node(home)
+      .nginx()
+      .every(({ pid }) => !before.includes(pid));
   await cluster.lab.until(
     `the service of ${group.address} to be back`,
     () => isRestarted() && serves(cluster, home, group),
