@@ -51,7 +51,7 @@ export const PARTS = [
   {
     name: "busy",
     needs: PROGRAMS,
-    files: /^test\/src\/lab\/(safety\/busy|many-(addresses|groups))\./,
+    files: /^test\/src\/lab\/(safety\/busy|many-(addresses|groups)|cts-(plain|fenced))\./,
     workers: 1,
   },
   { name: "safety", needs: PROGRAMS, files: /^test\/src\/lab\/safety\//, workers: 5 },
@@ -60,7 +60,8 @@ export const PARTS = [
     name: "lab",
     needs: `${BUILD} --comparison --databases && node scripts/package.mjs`,
     files: /\.lab\.test\.ts$/,
-    workers: 3,
+    // Daemons have a high priority, so more clusters than cores starve each other's agents.
+    workers: Math.min(cores, 3),
   },
   {
     name: "systemd",

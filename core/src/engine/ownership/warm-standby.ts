@@ -1,4 +1,4 @@
-// When a node runs the services of a group that another node serves (runner/warm-standby.ts). No peer learns of it, and no claim depends on it.
+// When a node runs the services of a group that another node serves (runner/warm-standby.ts). No claim depends on it.
 import type { Director } from "./director.js";
 import type { GroupClaim, GroupFacts } from "./group-claim.js";
 import type { Peer, World } from "./world.js";

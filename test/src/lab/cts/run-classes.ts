@@ -37,6 +37,8 @@ class Audits {
   /** One sentence for each problem. */
   async after(sinceMs: number, allowed: Allowed): Promise<readonly string[]> {
     const passing = this.pids();
+    // A file that is being replaced has a temporary name for a moment.
+    const strays = this.unknownFiles();
     const askedSinceMs = monotonicMs();
     await pause(ASKED_MS);
     return [
@@ -44,7 +46,7 @@ class Audits {
       ...this.twoOwners(sinceMs),
       ...NAMES.flatMap((name) => this.unexpectedLines(name, allowed)),
       ...NAMES.flatMap((name) => this.unknownProcesses(name, passing)),
-      ...NAMES.flatMap((name) => this.unknownFiles(name)),
+      ...this.unknownFiles().filter((one) => strays.includes(one)),
       ...(await this.unanswered(askedSinceMs)),
     ];
   }
@@ -95,7 +97,11 @@ class Audits {
       .map(({ program, commandLine }) => `${name} has an unknown process: ${program} (${commandLine})`);
   }
 
-  private unknownFiles(name: Name): readonly string[] {
+  private unknownFiles(): readonly string[] {
+    return NAMES.flatMap((name) => this.unknownFilesOf(name));
+  }
+
+  private unknownFilesOf(name: Name): readonly string[] {
     const node = this.cluster.lab.node(name);
     const root = node.outside("/");
     const files = ["run", "var/lib/systole"].flatMap((directory) =>
