@@ -125,8 +125,9 @@ export const TRANSFER_LIMITS = {
 export const PLACEMENT_LIMITS = {
   /** When groups still move after this many rounds of placement, the last result is used. */
   placementRounds: 8,
-  /** The placement of more groups takes several steps of the engine. Each looks at a group `placementSlice` times, of about eight times for each. */
+  /** The placement of more groups takes several steps of the engine. */
   groupsInOneStep: 100,
+  /** The work of such a step, in looks at a group. A placement looks at each group about seven times. */
   placementSlice: 1000,
   /** Groups and constraints in the rules of placement, and instances of a clone on one node. */
   placementGroups: 1000,

@@ -334,6 +334,7 @@ describe("a planned move", () => {
       { ok: false, kind: "error", reason: "no answer" },
     ],
     ["runs", running, running, idle],
+    ["is being upgraded", running, { ok: true, state: "stopped", pausedBy: "the package manager" }, idle],
     ["never says that it runs", stopped, stopped, idle],
   ] as const)(
     "checks a warm standby that %s, and does not start it twice",

@@ -249,7 +249,8 @@ export class Operations {
   /** A script may never say that it runs, so its "stopped" counts only after it has. */
   private failureOfWarm(spec: ResourceSpec, found: OperationResult): OperationResult | undefined {
     if (isAlive(found)) return void this.seenWarm.add(spec);
-    const hasFailed = found.ok && (found.state === "failed" || this.seenWarm.has(spec));
+    const hasFailed =
+      found.ok && found.pausedBy === undefined && (found.state === "failed" || this.seenWarm.has(spec));
     return hasFailed ? { ok: false, kind: "error", reason: found.reason ?? "it has ended" } : undefined;
   }
 

@@ -317,7 +317,7 @@ export class GroupClaim {
   }
 
   report(): GroupReport {
-    // On suspicion the peers are about to have more urgent news.
+    // A standby on suspicion is not reported, because that would keep the peers busy just before a takeover.
     const warm = this.spec.warm === true ? this.runner.standby.outcome : undefined;
     const reason = this.down ?? this.runner.note() ?? this.failureReason ?? warm?.reason;
     return {
