@@ -139,7 +139,7 @@ describeInLab("a packed plugin", () => {
     });
     expect(["alpha", "bravo"].map((name) => lab.node(name).read(YAML_FILE))).toEqual([before, before]);
     expect(await recorded("bravo")).toBe(digestIn(before));
-    expect(checked("alpha")).toMatch(/^1.0.0/);
+    await expect.poll(() => checked("alpha"), SOON).toMatch(/^1.0.0/);
   });
 
   it("comes with `join`, as does a plugin in a folder that one node had", LONG, async () => {

@@ -175,9 +175,11 @@ describeInLab("a plugin outside the checkout", () => {
       );
       expect(lab.holders.now()).toEqual(["master"]);
       const status = await nodes?.status("cluster1");
-      // Over two media most frames arrive twice; none may be refused for its signature.
+      // Over two media most frames arrive twice, and one may overtake the first status; none may be refused for its signature.
       expect(
-        Object.keys(status?.counters.framesRefused ?? {}).filter((reason) => reason !== "duplicate"),
+        Object.keys(status?.counters.framesRefused ?? {}).filter(
+          (reason) => !["duplicate", "stale"].includes(reason),
+        ),
       ).toEqual([]);
       expect(status?.counters.framesReceived).toBeGreaterThan(0);
       expect(lab.node("master").read(EVENTS)).toContain('"name":"node.changed"');
