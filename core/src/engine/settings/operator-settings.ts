@@ -432,11 +432,9 @@ function whyNotLeft(
 /** Without any, the groups need not be placed in order to judge a change, which takes long with many. */
 function hasHindrances({ obstacles = [], maintenance, nodes, running }: PlacementState): boolean {
   const isOutOfHand = nodes.some(({ standing }) => standing === "maintenance" || standing === "unreachable");
-  return (
-    isOutOfHand ||
-    obstacles.length + maintenance.length > 0 ||
-    running.some(({ condition }) => condition === "stuck")
-  );
+  const isMaintained = maintenance === "cluster" || maintenance.length > 0;
+  const isStuck = running.some(({ condition }) => condition === "stuck");
+  return isOutOfHand || isMaintained || isStuck || obstacles.length > 0;
 }
 
 export function noSuccessor(group: string, why: string): string {

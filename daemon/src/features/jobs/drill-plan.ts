@@ -179,10 +179,10 @@ function dangersOf(target: Target, model: ClusterModel, status: StatusDocument):
   const dangers: Obstacle[] = [];
   if (fault === "kill-daemon" && model.watchdog !== undefined)
     dangers.push({ name: "node-fenced", text: `the watchdog of ${owner} will reset its machine` });
-  // A node that is cut off may also start the groups of its peers.
   const mayRunTwice = new Set(
     model.groups.flatMap(({ resources }) => resources.flatMap((one) => (one.canHandOver ? one.name : []))),
   );
+  // A node that is cut off may also start the groups of its peers.
   const stateful = status.groups
     .filter(({ copyOf, role }) => copyOf === undefined || role === "promoted")
     .filter((group) => fault === "cut-link" || group.owner === owner)
