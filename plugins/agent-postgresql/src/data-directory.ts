@@ -22,8 +22,10 @@ const FIRST_USER_OID = 16_384;
 /** The files of pg_authid; and of pg_type, pg_proc, pg_namespace and pg_largeobject_metadata, which each database has. */
 const ROLES = "global/1260";
 const CATALOGS = ["1247", "1255", "2615", "2995"];
-/** Old data is kept only if this share of the disk stays free, because the log for standbys that are away may take a quarter. */
+/** Old data of any size is kept if this share of the disk stays free. The log for standbys that are away may take a quarter. */
 const SPARE_SHARE = 0.5;
+/** On a fuller disk it is kept if that takes less than this share of the free space. */
+const SMALL_SHARE = 0.1;
 const DELETE_MS = 3_600_000;
 
 /** Exists while the data is being overwritten. */
@@ -86,9 +88,12 @@ function hasUserRow(pages: Buffer, pageBytes: number): boolean {
 }
 
 /** Of the file system on which `path` is or would be. */
-export async function spaceAt(
-  path: string,
-): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
+interface Space {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+export async function spaceAt(path: string): Promise<Space> {
   if (!existsSync(path)) return spaceAt(dirname(path));
   const { bavail, blocks, bsize } = await statfs(path);
   return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
@@ -109,21 +114,20 @@ export async function bytesOf(here: Installation, signal: AbortSignal): Promise<
   return Number.parseInt(await here.asRoot(["du", "-sB1", `${here.paths.data}/`], signal).catch(() => "0"));
 }
 
-export async function canSpare(path: string, bytes: number): Promise<boolean> {
-  const { freeBytes, totalBytes } = await spaceAt(path);
-  return freeBytes - bytes > SPARE_SHARE * totalBytes;
+export function canSpare(bytes: number, { freeBytes, totalBytes }: Space): boolean {
+  return freeBytes - bytes > SPARE_SHARE * totalBytes || bytes < SMALL_SHARE * freeBytes;
 }
 
-/** Empties the directories of the data for a copy of `neededBytes`. Returns where their contents are kept, if users had stored any and there is room. */
+/** Empties the directories of the data for a copy of `neededBytes`. Returns what has become of their contents, if users had stored any. */
 export async function makeRoom(
   here: Installation,
   neededBytes: number,
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<{ readonly keptIn: string } | { readonly deletedBecause: string } | undefined> {
   const { paths } = here;
   const isWorthKeeping =
     (await identityOf(paths)) !== undefined && (await isUsed(here, signal).catch(() => true));
-  const keeps = isWorthKeeping && (await canSpare(paths.data, neededBytes));
+  const keeps = isWorthKeeping && canSpare(neededBytes, await spaceAt(paths.data));
   const suffix = `.kept-${timeStamp(here)}`;
   const directories = await directoriesOf(paths);
   const { uid, gid } = await here.owner(signal);
@@ -139,7 +143,10 @@ export async function makeRoom(
   }
   await mkdir(paths.data, { recursive: true, mode: 0o700 });
   await lchown(paths.data, uid, gid);
-  return keeps ? directories.at(-1) + suffix : undefined;
+  if (!isWorthKeeping) return undefined;
+  const keptIn = directories.at(-1) + suffix;
+  if (existsSync(keptIn)) return { keptIn };
+  return { deletedBecause: keeps ? "its directory cannot be renamed" : "the disk is too full" };
 }
 
 /** Tablespaces, the log, and last the data directory, which names them. */

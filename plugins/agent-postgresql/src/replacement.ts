@@ -12,6 +12,7 @@ import {
   keptData,
   makeRoom,
   markComplete,
+  spaceAt,
   timeStamp,
   walDirectory,
 } from "./data-directory.js";
@@ -32,6 +33,11 @@ const EVENTS = {
   "postgresql.data-kept": defineEvent("warn", { path: "text" }, "has kept what only its copy had in {path}", {
     advice: "delete {path} when you no longer need it",
   }),
+  "postgresql.data-deleted": defineEvent(
+    "warn",
+    { reason: "text" },
+    "has deleted its former data for a new copy, and could not keep it: {reason}",
+  ),
   "postgresql.rewind-failed": defineEvent(
     "warn",
     { reason: "text" },
@@ -65,8 +71,9 @@ export class Replacement {
       // An attempt that has failed may have lost the link.
       const wal = (await walDirectory(here.paths)) ?? (await textOf(join(work, "wal-directory")));
       if (wal !== undefined) await here.write(join(work, "wal-directory"), wal, signal);
-      const kept = await makeRoom(here, primary.bytes, signal);
-      if (kept !== undefined) this.report("postgresql.data-kept", { path: kept });
+      const former = await makeRoom(here, primary.bytes, signal);
+      if (former && "keptIn" in former) this.report("postgresql.data-kept", { path: former.keptIn });
+      else if (former) this.report("postgresql.data-deleted", { reason: former.deletedBecause });
       const options = [
         "--checkpoint=fast",
         "--progress",
@@ -154,7 +161,7 @@ export class Replacement {
       .filter((path) => basename(path).startsWith("kept-wal-"))
       .slice(0, 1 - KEPT_REWINDS);
     await here.asOwner(["rm", "-rf", ...older], signal);
-    if (names.length === 0 || !(await canSpare(work, names.length * segmentBytes))) return;
+    if (names.length === 0 || !canSpare(names.length * segmentBytes, await spaceAt(work))) return;
     const path = join(work, `kept-wal-${timeStamp(here)}`);
     await here.asOwner(
       ["install", "-m", "600", "-D", "-t", path, ...names.map((name) => join(data, "pg_wal", name))],

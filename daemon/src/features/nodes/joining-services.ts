@@ -19,7 +19,7 @@ export interface DataOptions extends NodeDirectories {
 }
 
 const PATIENCE_MS = { failed: 20_000, idle: 60_000 } as const;
-const KEPT = "It is kept beside the new data if there is room";
+const KEPT = "It is kept beside the new data if there is room, and its directory is no mount point";
 
 export class JoiningServices {
   replicated: readonly ManagedResource[] = [];
