@@ -51,6 +51,8 @@ function page(path = "/", kept: Agent | false = false): Promise<string> {
   });
 }
 
+const newAgent = () =>
+  new HaproxyAgent(new NodeProcesses(), log, new NodeClock(), join(directory, "default"));
 const processes = () => everyProcess((args) => args[0] === BINARY && args.includes(config));
 /** HAProxy empties the file at each reload, and writes the number later. */
 const pid = (): Promise<number> =>
@@ -78,7 +80,7 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
     await configure("one");
     await writeFile(join(directory, "default"), `# Defaults\nCONFIG="${config}"\nPIDFILE=${pidFile}\n`);
     log = new RecordingLogger();
-    agent = new HaproxyAgent(new NodeProcesses(), log, new NodeClock(), join(directory, "default"));
+    agent = newAgent();
     resource = { name: "haproxy", args: [], parameters: {} };
   });
 
@@ -164,6 +166,7 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
 
   test.each([
     ["a takeover", () => agent.start(resource, signal)],
+    ["a takeover by the next daemon", () => newAgent().start(resource, signal)],
     ["a planned move", () => agent.warm(resource, signal, { handover: true })],
   ])("forgets at %s which servers it could not reach as a warm standby", async (_, takeOver) => {
     const { port: backendPort } = backend.address() as AddressInfo;

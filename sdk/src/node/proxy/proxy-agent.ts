@@ -23,7 +23,7 @@ import { type FailedOperation, programNotStarted } from "../../agent-program.js"
 import { removeNote } from "../notes.js";
 import type { ProcessIdentity } from "../process-table.js";
 import type { SystemdUnits } from "../systemd/systemd-units.js";
-import { digestOf, digestsOf, nameOf, readProxyNote, writeProxyNote } from "./proxy-note.js";
+import { digestOf, digestsOf, nameOf, type ProxyUse, readProxyNote, writeProxyNote } from "./proxy-note.js";
 
 /** How the proxy of a resource is run on this node, as its parameters and its files say now. */
 export interface ProxySetup {
@@ -72,8 +72,6 @@ export abstract class ProxyAgent<
   readonly supports: ResourceAgent["supports"] = { announce: false, handover: true };
   /** By resource: the last changed files that were logged. */
   readonly #reported = new Map<string, { readonly digest: string; readonly atMs: number }>();
-  /** The resources that are idle because this node stands by. */
-  readonly #standingBy = new Set<string>();
 
   constructor(
     private readonly name: string,
@@ -123,7 +121,7 @@ export abstract class ProxyAgent<
 
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.operate(resource, signal, async (setup) =>
-      this.#bringUp(resource, setup, await this.#examine(setup, signal), "serves", signal),
+      this.#bringUp(resource, setup, await this.#examine(setup, signal), "serving", signal),
     );
   }
 
@@ -132,7 +130,6 @@ export abstract class ProxyAgent<
       const failure = await this.end(setup, options?.urgent === true, signal);
       if (failure !== undefined) return failure;
       this.#reported.delete(resource.name);
-      this.#standingBy.delete(resource.name);
       await removeNote(setup.notePath);
       return STOPPED;
     });
@@ -164,12 +161,12 @@ export abstract class ProxyAgent<
       if (!isMove && setup.isKeptWarm !== true) return STOPPED;
       const found = await this.survey(setup, signal);
       if (found.state === "stopped" || (await this.isIdle(setup))) {
-        const use = options?.standby === true ? "stands-by" : "idle";
+        const use = options?.standby === true ? "standby" : "idle";
         const result = await this.#bringUp(resource, setup, found, use, signal);
         return result.ok && !isMove ? { ...result, idle: true } : result;
       }
       if (!isMove || !isRunning(found)) return { ok: true, state: found.state };
-      await this.#note(setup, found, true);
+      await this.#note(setup, found, "idle");
       return STOPPED;
     });
   }
@@ -190,9 +187,9 @@ export abstract class ProxyAgent<
     return this.operate(resource, signal, async (setup) => {
       const [found, note] = [await this.survey(setup, signal), await readProxyNote(setup.notePath)];
       if (!isRunning(found)) return STOPPED;
-      if (note?.isIdle === true) {
+      if (note !== undefined && note.use !== "serving") {
         // The files may be good, and need the group's addresses. So a refusal is no failure of this operation.
-        if (this.#standingBy.has(resource.name) && (await this.hasChanged(setup, found)))
+        if (note.use === "standby" && (await this.hasChanged(setup, found)))
           await this.#loadAndLog(resource, setup, found, signal);
         return STOPPED;
       }
@@ -251,8 +248,8 @@ export abstract class ProxyAgent<
   }
 
   /** If it runs, it does not serve its group. */
-  protected async isIdle({ notePath, isKeptWarm = false }: Setup): Promise<boolean> {
-    return (await readProxyNote(notePath))?.isIdle ?? isKeptWarm;
+  protected async isIdle(setup: Setup): Promise<boolean> {
+    return (await useOf(setup)) !== "serving";
   }
 
   /** The files on disk are not those that it has loaded. New workers would load them, which no operator has asked for. */
@@ -287,22 +284,21 @@ export abstract class ProxyAgent<
     resource: ResourceSpec,
     setup: Setup,
     found: State,
-    use: "serves" | "idle" | "stands-by",
+    use: ProxyUse,
     signal: AbortSignal,
   ): Promise<OperationResult> {
-    const isIdle = use !== "serves";
-    const endsStandby = use !== "stands-by" && this.#standingBy.delete(resource.name);
-    if (use === "stands-by") this.#standingBy.add(resource.name);
+    const isIdle = use !== "serving";
     if (isRunning(found)) {
-      const isMisled = endsStandby && setup.hasHealthChecks === true;
-      const loads = isMisled || ((await this.isIdle(setup)) && (await this.hasChanged(setup, found)));
+      const before = await useOf(setup);
+      const isMisled = before === "standby" && use !== "standby" && setup.hasHealthChecks === true;
+      const loads = isMisled || (before !== "serving" && (await this.hasChanged(setup, found)));
       const refusal = loads ? await this.#loadAndLog(resource, setup, found, signal) : undefined;
-      if (refusal !== undefined && use === "stands-by") return refusal;
-      await this.#note(setup, loads ? await this.survey(setup, signal) : found, isIdle);
+      await this.#note(setup, loads ? await this.survey(setup, signal) : found, use);
+      if (refusal !== undefined && use === "standby") return refusal;
       return isIdle ? STOPPED : resultOf(found);
     }
     // If the daemon ends during the launch, the next one must not take an idle proxy for one that serves.
-    if (isIdle) await this.#note(setup, found, true);
+    if (isIdle) await this.#note(setup, found, use);
     const digest = await digestOf(setup.files);
     const failure = await this.launch(setup, found, isIdle, signal);
     if (failure !== undefined) {
@@ -310,7 +306,7 @@ export abstract class ProxyAgent<
       return failure;
     }
     const launched = await this.survey(setup, signal);
-    await this.#note(setup, launched, isIdle, digest);
+    await this.#note(setup, launched, use, digest);
     return isIdle
       ? STOPPED
       : { ok: true, state: "running", ...(isRunning(launched) && { pid: launched.pid }) };
@@ -325,7 +321,7 @@ export abstract class ProxyAgent<
   ): Promise<void> {
     const note = await readProxyNote(setup.notePath);
     const { onDisk, loaded } = await digestsOf(setup.files, found.worker, note);
-    if (note?.worker !== nameOf(found.worker)) await this.#note(setup, found, false, loaded);
+    if (note?.worker !== nameOf(found.worker)) await this.#note(setup, found, "serving", loaded);
     const [last, atMs] = [this.#reported.get(resource.name), this.clock.nowMs()];
     if (onDisk === loaded || (last?.digest === onDisk && atMs - last.atMs < REPORT_INTERVAL_MS)) return;
     this.#reported.set(resource.name, { digest: onDisk, atMs });
@@ -361,22 +357,26 @@ export abstract class ProxyAgent<
     if (refusal !== undefined) return refusal;
     const reloaded = await this.survey(setup, signal);
     // The group may have moved or stopped meanwhile.
-    if (isRunning(reloaded)) await this.#note(setup, reloaded, await this.isIdle(setup), digest);
+    if (isRunning(reloaded)) await this.#note(setup, reloaded, await useOf(setup), digest);
     return undefined;
   }
 
   /** `loaded`: the digest of the files that it has loaded. Absent: it has loaded none since the last note. */
-  async #note({ files, notePath }: Setup, found: State, isIdle: boolean, loaded?: string): Promise<void> {
-    if (!isRunning(found)) return writeProxyNote(notePath, { isIdle, digest: "", worker: "" });
+  async #note({ files, notePath }: Setup, found: State, use: ProxyUse, loaded?: string): Promise<void> {
+    if (!isRunning(found)) return writeProxyNote(notePath, { use, digest: "", worker: "" });
     const [note, worker] = [await readProxyNote(notePath), nameOf(found.worker)];
     const known = loaded ?? (note?.worker === worker ? note.digest : undefined);
     const digest = known ?? (await digestsOf(files, found.worker, note)).loaded;
-    await writeProxyNote(notePath, { isIdle, digest, worker });
+    await writeProxyNote(notePath, { use, digest, worker });
   }
 
   #timeout(): FailedOperation {
     return { ok: false, kind: "timeout", reason: `${this.name} did not answer in time` };
   }
+}
+
+async function useOf({ notePath, isKeptWarm }: ProxySetup): Promise<ProxyUse> {
+  return (await readProxyNote(notePath))?.use ?? (isKeptWarm === true ? "idle" : "serving");
 }
 
 function isRunning<State extends ProxyState>(found: State): found is Running<State> {

@@ -7,9 +7,11 @@ import { changedSince, type ProcessIdentity } from "../process-table.js";
 
 const MAX_FILE_BYTES = 16_777_216;
 
+/** `idle`: for a planned move. `standby`: idle too, and without the group's addresses. */
+export type ProxyUse = "serving" | "idle" | "standby";
+
 export interface ProxyNote {
-  /** It runs for a planned move or as a warm standby, and does not serve its group. */
-  readonly isIdle: boolean;
+  readonly use: ProxyUse;
   /** `worker` has loaded the files with this digest. Empty: others than those on disk. */
   readonly digest: string;
   /** As `nameOf` writes it. Empty: unknown. */
@@ -21,15 +23,19 @@ export async function readProxyNote(path: string): Promise<ProxyNote | undefined
   const [first, second = "", third] = (await readNote(path)).split("\n");
   if (third === undefined) return undefined;
   // The format of HAProxy's agent in release 1.0.
-  if (first === "idle" || first === "serving")
-    return { isIdle: first === "idle", worker: second, digest: third };
+  if (first === "idle" || first === "serving") return { use: first, worker: second, digest: third };
   if (first !== (await bootId()) || (second !== "warm" && second !== "serving")) return undefined;
-  const [digest = "", worker = ""] = third.split(" ");
-  return { isIdle: second === "warm", digest, worker };
+  const [digest = "", worker = "", use] = third.split(" ");
+  if (second === "serving") return { use: second, digest, worker };
+  return { use: use === "standby" ? use : "idle", digest, worker };
 }
 
-export async function writeProxyNote(path: string, { isIdle, digest, worker }: ProxyNote): Promise<void> {
-  await writeNote(path, `${await bootId()}\n${isIdle ? "warm" : "serving"}\n${digest} ${worker}\n`);
+/** The second line is for the agent of nginx in release 1.0, which knows no other word there. */
+export async function writeProxyNote(path: string, { use, digest, worker }: ProxyNote): Promise<void> {
+  await writeNote(
+    path,
+    `${await bootId()}\n${use === "serving" ? use : "warm"}\n${digest} ${worker} ${use}\n`,
+  );
 }
 
 export function nameOf(worker: ProcessIdentity): string {
