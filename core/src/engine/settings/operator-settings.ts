@@ -14,6 +14,7 @@ import type {
 import { type Answer, PendingRequests } from "../operator-requests.js";
 import { cannotServe, everyNodeBut, firstOnes } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
+import { isLeftAlone } from "../rules/allocation.js";
 import { finished, placing, whyNotPlaced } from "../rules/place.js";
 import { groupNames, type PlacementState, situationOf } from "../rules/situation.js";
 
@@ -407,7 +408,7 @@ function whyNotLeft(
   of: { readonly group?: string; readonly node: string },
 ): string | undefined {
   const { rules, state, record } = changed;
-  if (!hasHindrances(state)) return undefined;
+  if (!hasHindrances(rules, state)) return undefined;
   const { instances } = finished(placing(rules, state));
   const stays = whyItStays(changed, of, instances);
   if (stays !== undefined) return stays;
@@ -430,11 +431,11 @@ function whyNotLeft(
 }
 
 /** Without any, the groups need not be placed in order to judge a change, which takes long with many. */
-function hasHindrances({ obstacles = [], maintenance, nodes, running }: PlacementState): boolean {
-  const isOutOfHand = nodes.some(({ standing }) => standing === "maintenance" || standing === "unreachable");
-  const isMaintained = maintenance === "cluster" || maintenance.length > 0;
-  const isStuck = running.some(({ condition }) => condition === "stuck");
-  return isOutOfHand || isMaintained || isStuck || obstacles.length > 0;
+function hasHindrances(rules: PlacementRules, state: PlacementState): boolean {
+  const { obstacles = [], nodes, running } = state;
+  if (obstacles.length > 0 || nodes.some(({ standing }) => standing === "unreachable")) return true;
+  const situation = situationOf(rules, state);
+  return running.some((one) => isLeftAlone(one, situation));
 }
 
 export function noSuccessor(group: string, why: string): string {
@@ -445,7 +446,7 @@ export function noSuccessor(group: string, why: string): string {
 function whyItStays(
   { rules, state, record }: Changed,
   of: { readonly group?: string; readonly node?: string },
-  instances = hasHindrances(state) ? finished(placing(rules, state)).instances : [],
+  instances = hasHindrances(rules, state) ? finished(placing(rules, state)).instances : [],
 ): string | undefined {
   for (const { group, node, leftAlone, why } of instances) {
     const isMeant = group === (of.group ?? group) && node === (of.node ?? node);
