@@ -130,12 +130,14 @@ describeInLab("PostgreSQL", () => {
       await native.sql(primary, "create table spaced tablespace space as select 42");
       const away = other(primary);
       await expect.poll(() => native.sql(away, "table spaced").catch(String), SOON).toBe("42");
-      await native.lab.power.switchOff(away.name);
       const slot = () =>
         native.sql(
           primary,
           `select wal_status from pg_replication_slots where slot_name = 'systole_${away.name}'`,
         );
+      // A new primary makes the slots at its next upkeep.
+      await expect.poll(slot, SOON).toBe("reserved");
+      await native.lab.power.switchOff(away.name);
       await writeLog(primary, 9);
       expect(await slot()).toBe("extended");
       for (let round = 0; round < 4; round += 1) await writeLog(primary, 8);

@@ -91,6 +91,14 @@ describe("the plan of a drill", () => {
     ).toThrow("will be fenced");
   });
 
+  it("needs no consent for a service that may run on two nodes", () => {
+    const resources = [
+      { name: "ip", agent: "ipaddr" },
+      { name: "disk", agent: "systemd", canHandOver: true },
+    ];
+    expect(plan({ fault: "cut-link" }, { groups: [{ key: "db", resources }] }).group).toBe("db");
+  });
+
   const ARMED = { state: "armed", timeoutMs: 5000, waitMs: 12_500 };
   const BY_QUORUM = { fencing: { byWatchdog: true }, isolation: "release" };
   const BY_DISK = { fencing: {}, providers: { fenceDevices: ["sbd"] }, isolation: "hold" };
