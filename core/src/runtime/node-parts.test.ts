@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { membersOf } from "./node-parts.js";
+import { groupsOf, membersOf } from "./node-parts.js";
 
 const worker = { key: "work", home: "alpha", resources: [{ name: "queue", agent: "a" }, { name: "worker", agent: "b" }] }; // prettier-ignore
 const site = { key: "site", home: "alpha", resources: [{ name: "nginx", agent: "nginx" }] };
@@ -20,4 +20,14 @@ it("a group that may run twice on a node has all its resources twice, the second
     "nginx nginx",
   ]);
   expect(names({ groups: [worker] })).toEqual(["queue a", "worker b"]);
+});
+
+it.each([
+  { agent: "nginx", written: undefined, warm: undefined },
+  { agent: "lsb", written: undefined, warm: false },
+  { agent: "lsb", written: true, warm: true },
+])("a group with a service of $agent and warm $written has warm $warm", ({ agent, written, warm }) => {
+  const groups = [{ ...site, warm: written, resources: [{ name: "app", agent, canHandOver: true }] }];
+  const agents = { get: (_: unknown, name: string) => ({ supports: { handover: name === "nginx" } }) };
+  expect(groupsOf({ groups } as never, agents as never)[0]?.warm).toBe(warm);
 });

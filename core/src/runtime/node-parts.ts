@@ -218,7 +218,14 @@ export function membersOf({
 
 /** The configured groups, with the abilities of each resource's agent. */
 export function groupsOf({ groups }: ClusterModel, composed: Agents): readonly GroupSpec[] {
-  return groups.map((group) => ({ ...group, resources: group.resources.map(knowingAbilities(composed)) }));
+  // Such a service may listen only at the addresses that it finds at its start, so it stands by only on request.
+  const isStartedBlindly = ({ agent, canHandOver }: GroupMember): boolean =>
+    canHandOver === true && composed.get(ResourceAgent, agent).supports.handover !== true;
+  return groups.map((group) => ({
+    ...group,
+    ...(group.resources.some(isStartedBlindly) && { warm: group.warm ?? false }),
+    resources: group.resources.map(knowingAbilities(composed)),
+  }));
 }
 
 function knowingAbilities(composed: Agents): (member: GroupMember) => GroupMember {

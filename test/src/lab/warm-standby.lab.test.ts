@@ -4,12 +4,12 @@ import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
 import { MARK_SCRIPT, MARKS, THREE, WEB } from "../lab-kit/machine-files.js";
 
-async function clusterWith(keys: string, keysOfApp = "") {
+async function clusterWith(keys: string, keysOfApp = "handover: true") {
   const lab = await Lab.open({
     files: [MARK_SCRIPT],
     init: ["--address", WEB, "--service", "nginx"],
     apply: `groups: { web: { resources: [${WEB}/24, nginx, "mark::app"], prefer: [${THREE.join()}], ${keys} } }
-resources: { "mark::app": { handover: true, ${keysOfApp} } }`,
+resources: { "mark::app": { ${keysOfApp} } }`,
   });
   onTestFinished(() => lab.close());
   await lab.servedBy("alpha");
@@ -27,17 +27,20 @@ resources: { "mark::app": { handover: true, ${keysOfApp} } }`,
 
 describeInLab("a warm standby", () => {
   it("starts when the serving node falls silent, and serves with the same nginx", async () => {
-    const { lab, nginxOn, untilWarm } = await clusterWith("");
+    const { lab, nginxOn } = await clusterWith("", "handover: false");
     expect(nginxOn("bravo")).toBeUndefined();
     await lab.power.switchOff("alpha");
-    const pid = await untilWarm("bravo");
+    const pid = await lab.until("nginx to run on bravo", () => nginxOn("bravo"));
     await lab.servedBy("bravo", ["bravo", "charlie"]);
     expect([nginxOn("bravo"), nginxOn("charlie")]).toEqual([pid, undefined]);
     expect(lab.node("bravo").logTail(100)).toMatch(/resource\.warmed.*group\.claimed/s);
   });
 
   it("with `warm: true` is shown in the status, and started again when it has ended", async () => {
-    const { lab, nginxOn, untilWarm } = await clusterWith("warm: true", "monitor: { every: 1s }");
+    const { lab, nginxOn, untilWarm } = await clusterWith(
+      "warm: true",
+      "handover: true, monitor: { every: 1s }",
+    );
     const pid = await untilWarm("bravo");
     await expect.poll(() => lab.systole("charlie", "status")).toContain("warm standby on bravo");
     lab.node("bravo").signal("nginx: ");

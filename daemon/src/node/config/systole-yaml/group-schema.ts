@@ -163,7 +163,7 @@ const Group = mapping({
   ),
   warm: optional(
     Flag,
-    "`true`: the services that may run on two nodes always run on the next node too, so that a takeover starts nothing. `false`: they do so only in a planned move. Without it, they start there when the serving node falls silent.",
+    "`true`: the services that may run on two nodes always run on the next node too, so that a takeover starts nothing. `false`: they do so only in a planned move. Without it, nginx and HAProxy start there when the serving node falls silent, unless the group has a script or unit with `handover`.",
   ),
   clone: optional(
     Clone,
