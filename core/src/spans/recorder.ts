@@ -73,6 +73,8 @@ export class SpanRecorder {
   private hasLink = true;
   /** When the last delay of this daemon began. */
   private lateSinceMs = Infinity;
+  /** It was cut off last at this time, or earlier. */
+  private cutOffByMs = Infinity;
   /** The end of the last daemon's watch, until this daemon is active. */
   private pause: Watch | undefined;
 
@@ -128,8 +130,10 @@ export class SpanRecorder {
     } else if (event.name === "self.late") this.lateSinceMs = now.wallMs - (event.fields.lateMs ?? 0);
     else if (event.name === "isolation.judged") {
       this.mayServe = event.fields.serves !== false;
-      if (event.fields.rule === "returned" && entryAt(this.watch, this.lateSinceMs)?.view === "whole")
+      if (event.fields.rule === "returned" && entryAt(this.watch, this.lateSinceMs)?.view === "whole") {
+        this.cutOffByMs = this.lateSinceMs;
         this.write(this.watch, { atMs: this.lateSinceMs, view: "cut-off" });
+      }
     } else if (event.name === "self.cut-off" || event.name === "self.reconnected")
       this.hasLink = event.name === "self.reconnected";
     this.noteView(now.wallMs);
@@ -191,8 +195,7 @@ export class SpanRecorder {
     const heardMs = wallMs - silentMs;
     // A node gives up serving before it declares its peers dead, and only then knows since when it was alone.
     const [before, last] = this.watch.slice(-2);
-    if (before?.view === "whole" && last?.view === "cut-off")
-      last.atMs = Math.max(before.atMs, Math.min(last.atMs, heardMs));
+    if (before?.view === "whole" && last?.view === "cut-off") last.atMs = this.aloneSinceMs(before);
     const fault = `${lost} was lost`;
     for (const group of this.groups.values()) {
       const later = since(group.track, heardMs);
@@ -216,10 +219,15 @@ export class SpanRecorder {
     const view = this.isWatching() ? "whole" : "cut-off";
     const before = entryAt(this.watch, wallMs);
     if (this.activeSince === undefined || before?.view === view) return;
-    // A node that finds itself alone has been so since it heard the last one.
+    if (view === "cut-off") this.cutOffByMs = wallMs;
+    const isLate = view === "cut-off" && before?.view === "whole";
+    this.write(this.watch, { atMs: isLate ? this.aloneSinceMs(before) : wallMs, view });
+  }
+
+  /** A node that finds itself alone has been so since it heard the last one. */
+  private aloneSinceMs(whole: Watch): number {
     const heard = [...this.dead.values()].filter((atMs) => atMs !== undefined);
-    const isLate = view === "cut-off" && before?.view === "whole" && heard.length > 0;
-    this.write(this.watch, { atMs: isLate ? Math.max(before.atMs, ...heard) : wallMs, view });
+    return Math.max(whole.atMs, Math.min(this.cutOffByMs, heard.length > 0 ? Math.max(...heard) : Infinity));
   }
 
   private updateAll(now: Now): readonly EngineEvent[] {

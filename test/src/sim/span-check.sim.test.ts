@@ -25,3 +25,12 @@ it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
     expect(live(withSpanCheck({ ...life, schedule })).complaints).toEqual([]);
   },
 );
+
+it("the history has the gap of a loss that only a node has noticed which was then left alone", () => {
+  const schedule = [
+    { afterMs: 30_000, fault: { kind: "power-off", node: "bravo" } },
+    { afterMs: 3100, fault: { kind: "power-off", node: "alpha" } },
+  ] as const;
+  const life = lifeOfSeed(149, AUTHENTICATOR, "init");
+  expect(live(withSpanCheck({ ...life, schedule })).complaints).toEqual([]);
+});
