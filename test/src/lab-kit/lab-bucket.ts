@@ -59,6 +59,8 @@ export async function startBucket(lab: Lab): Promise<LabBucket> {
       () => false,
     );
   await lab.until("the bucket", succeeds(""), START_MS);
-  await lab.until("its first object", succeeds("/first", "text"), START_MS);
+  // A new server takes one object, and then none for 15 s, until it has made its volumes.
+  for (const name of ["first", "second"])
+    await lab.until(`its ${name} object`, succeeds(`/${name}`, "text"), START_MS);
   return { caFile: join(directory, "tls.pem"), request };
 }
