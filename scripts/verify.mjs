@@ -14,7 +14,7 @@ Parts: ${PARTS.map(({ name }) => name).join(", ")}. The exit code is 0 if the pa
 /** @type {(part: Part, trustsOtherTrees: boolean) => Promise<void>} */
 async function verify(part, trustsOtherTrees) {
   const tree = currentTree();
-  const results = resultsFor(tree);
+  const results = resultsFor(tree, part);
   const isGreen = (result) => result?.state === "green" && (trustsOtherTrees || result.tree === tree);
   const items = itemsOf(part).filter((item) => !isGreen(results.get(item)));
   if (items.length === 0) return;
@@ -39,7 +39,7 @@ async function verify(part, trustsOtherTrees) {
  */
 function printStatus(parts) {
   const tree = currentTree();
-  const results = resultsFor(tree);
+  const all = [];
   const row = (name, cells, last) =>
     console.log(
       `${name.padEnd(10)}${cells.map((cell) => `${cell}`.padStart(9)).join("")}  ${last}`.trimEnd(),
@@ -49,6 +49,8 @@ function printStatus(parts) {
   row("PART", ["GREEN", "RED", "NOT RUN"], "LAST RUN ON ANOTHER TREE");
   for (const part of parts) {
     const items = itemsOf(part);
+    const results = resultsFor(tree, part);
+    all.push(...items.map((item) => results.get(item)));
     const known = items.flatMap((item) => results.get(item) ?? []);
     const [here, elsewhere] = [true, false].map((isHere) =>
       known.filter((one) => (one.tree === tree) === isHere),
@@ -59,7 +61,6 @@ function printStatus(parts) {
       .map((state) => `${count(elsewhere, state)} ${state}`);
     row(part.name, [green, red, items.length - green - red], earlier.join(", "));
   }
-  const all = parts.flatMap(itemsOf).map((item) => results.get(item));
   for (const { item, state, detail, tree: ranOn } of all.filter(
     (one) => one !== undefined && one.state !== "green",
   )) {

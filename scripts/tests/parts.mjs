@@ -11,6 +11,7 @@ import { root } from "./run.mjs";
  * @property {RegExp} [files] Its test files, unless an earlier part has them.
  * @property {number} [workers] How many files run at once. Tests that mostly wait get more than there are cores.
  * @property {readonly string[]} [commands] Shell commands, for a part without test files.
+ * @property {boolean} [readsEveryFile] Its results do not outlast a change to another test.
  */
 
 const cores = availableParallelism();
@@ -19,13 +20,19 @@ const PROGRAMS = `${BUILD} --interop && node scripts/package.mjs`;
 
 /** @type {readonly Part[]} */
 export const PARTS = [
-  { name: "static", needs: BUILD, commands: ["node scripts/check.mjs types layers api lint format"] },
+  {
+    name: "static",
+    needs: BUILD,
+    readsEveryFile: true,
+    commands: ["node scripts/check.mjs types layers api lint format"],
+  },
   {
     name: "unit",
     needs: BUILD,
     optional: `${BUILD} --comparison --no-build`,
     files: /(?<!\.(sim|lab|machine))\.test\.ts$/,
     workers: cores + 1,
+    readsEveryFile: true,
   },
   { name: "simulated", needs: BUILD, files: /(?<!\.long)\.sim\.test\.ts$/, workers: cores },
   { name: "long", needs: BUILD, files: /\.sim\.test\.ts$/, workers: cores },
@@ -78,6 +85,7 @@ export const PARTS = [
   ...[20, 24].map((line) => ({
     name: `node-${line}`,
     needs: `${BUILD} && node scripts/node-runtime.mjs ${line}`,
+    readsEveryFile: true,
     commands: [
       `PATH="$(dirname "$(node scripts/node-runtime.mjs ${line})"):$PATH" CI=true node scripts/test.mjs`,
     ],
