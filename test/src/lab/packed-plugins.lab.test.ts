@@ -234,7 +234,7 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
   });
 
   it.each([
-    ["throws", "fetch failed"],
+    ["throws", "bad port"],
     ["hangs", "did not end when it was aborted"],
     ["exits", "has ended with code 7"],
     ["spins", "was killed"],
@@ -272,7 +272,7 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
       await expect.poll(() => faults("alpha"), SOON).toBe("");
       alpha.write([{ path: "/run/chat-is-down", text: "" }]);
       await lab.node("charlie").stop();
-      await expect.poll(() => faults("alpha"), SOON).toContain("the plugin chat has failed: fetch failed");
+      await expect.poll(() => faults("alpha"), SOON).toContain("the plugin chat has failed: bad port");
       alpha.remove("/run/chat-is-down");
       await lab.node("charlie").start();
     },
