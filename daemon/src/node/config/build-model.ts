@@ -223,7 +223,7 @@ function optionalParts(parts: ModelParts): Partial<ClusterModel> {
     ([name, node]) => [name.toLowerCase(), addressesOf(node)] as const,
   );
   return {
-    ...(addresses.some(([, own]) => own.length > 0) && { nodeAddresses: Object.fromEntries(addresses) }),
+    nodeAddresses: addresses.some(([, own]) => own.length > 0) ? Object.fromEntries(addresses) : {},
     ...(yaml.arbiter !== undefined && { arbiter: arbiterModel(yaml.arbiter, timings, parts.directory) }),
     ...(cluster.clusterName !== undefined && { cluster: cluster.clusterName.value }),
     ...(requests.length > 0 && { requests: Object.fromEntries(requests) }),

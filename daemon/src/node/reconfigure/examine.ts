@@ -292,11 +292,16 @@ function changeTo(loaded: GoodConfig, running: Running, reloaded: readonly strin
   };
 }
 
-/** After an upgrade in place, the daemon of release 1.0.0 asks this program. It would refuse a model with the name of the cluster. */
+/**
+ * After an upgrade in place, a daemon of release 1.0 asks this program. It refuses a model with parts that it does not know: the addresses of the
+ * nodes, which today's models always have, and in its first form the name of the cluster.
+ */
 function asKnownTo({ model, effective }: Running, next: Running): Running {
-  const isFormer = model.cluster === undefined && effective.some(({ key }) => key === "cluster");
-  const { cluster: _cluster, ...unnamed } = next.model;
-  return isFormer ? { ...next, model: unnamed } : next;
+  if (model.nodeAddresses !== undefined) return next;
+  const { nodeAddresses: _addresses, ...named } = next.model;
+  const { cluster: _cluster, ...unnamed } = named;
+  const knowsNoName = model.cluster === undefined && effective.some(({ key }) => key === "cluster");
+  return { ...next, model: knowsNoName ? unnamed : named };
 }
 
 /** From authkeys, or from where systole.yaml says when that is the whole configuration. */
