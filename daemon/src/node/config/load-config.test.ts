@@ -37,6 +37,7 @@ describe("the seed's three files", () => {
     expect(model).toEqual({
       self: "master",
       nodes: ["master", "cluster1"],
+      nodeAddresses: {},
       pingNodes: [{ name: "10.10.180.1", group: false }],
       timings: {
         keepaliveMs: 2000,

@@ -55,11 +55,11 @@ describe("a changed configuration", () => {
     expect(await changes("timings:", "# as they were\ntimings:")).toMatchObject({ groups: [], errors: [] });
   });
 
-  it("is none to a daemon of 1.0.0, whose model lacks the name of the cluster", async () => {
+  it("is none to a daemon of 1.0.0, whose model lacks the name of the cluster and the addresses", async () => {
     made.remove();
     made = makeWholeDirectory(`cluster: web\n${FILE}`);
     const former = runningIn(made.path, undefined, (request, machine) => {
-      const { cluster: _cluster, ...model } = request.running.model;
+      const { cluster: _cluster, nodeAddresses: _addresses, ...model } = request.running.model;
       return examine({ ...request, running: { ...request.running, model } }, machine);
     });
     const { change } = await former.consider();
