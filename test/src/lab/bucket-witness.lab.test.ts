@@ -98,6 +98,10 @@ describeInLab("a bucket as the witness", () => {
     expect(await addProd(`${KEYS.write.replace(":", "\r\n")}\r\n`)).toMatchObject({ code: 0, changed: true });
     await untilConsensus(lab, "bravo", VOTERS);
     await untilQuiet();
+    // The witness learns of a commit after the nodes.
+    await expect
+      .poll(() => bucket.request("GET", "/prod/shop.register"), PATIENTLY)
+      .not.toContain('"accepted"');
     const objects = () => Promise.all([lease(), bucket.request("GET", "/prod/shop.register")]);
     const before = await objects();
     expect(await addProd(KEYS.write)).toMatchObject({ code: 0, changed: false });

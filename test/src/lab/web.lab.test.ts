@@ -110,12 +110,13 @@ describeInLab("systole web", () => {
     for (const query of queries) await until(query, `query?query=${encodeURIComponent(query)}`, /"value":/);
   });
 
-  it("has every metric that the alert rules use, except for the witness and fence device that this cluster lacks", async () => {
+  it("has every metric that the alert rules use, except for the witness, fence device and database that this cluster lacks", async () => {
     const known = await ask("metadata");
     const used = readFileSync(RULES, "utf8").match(/systole_(?!cluster\b)\w+/g) ?? [];
     expect(used.filter((name) => !known.includes(`"${name}"`))).toEqual([
       "systole_witness_up",
       "systole_fence_device_up",
+      "systole_replica_lag_bytes",
     ]);
   });
 
