@@ -58,7 +58,7 @@ export const PARTS = [
   {
     name: "busy",
     needs: PROGRAMS,
-    files: /^test\/src\/lab\/(safety\/busy|many-(addresses|groups)|cts-(plain|fenced))\./,
+    files: /^test\/src\/lab\/(safety\/busy|many-(addresses|groups|nodes)|cts-(plain|fenced))\./,
     workers: 1,
   },
   { name: "safety", needs: PROGRAMS, files: /^test\/src\/lab\/safety\//, workers: 5 },
