@@ -16,6 +16,11 @@ it.each([
     [{ from: "master", to: "cluster1", waitedMs: 6000 }],
   ],
   ["a move by an operator", [FAILOVER, MOVE], []],
+  [
+    "a restart after such a move",
+    [MOVE, { ...MOVE, from: ["cluster1"] }],
+    [{ from: "cluster1", to: "cluster1" }],
+  ],
   ["a move for an update", [{ ...MOVE, cause: "node-mode" }], []],
   ["a move of a group that had failed", [{ ...MOVE, fault: "db failed on master" }], [{ to: "cluster1" }]],
 ])("%s", (_, served, expected) => {

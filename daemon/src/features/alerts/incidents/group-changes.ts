@@ -44,7 +44,9 @@ export class GroupChanges {
     const earlier = this.justBefore(group, nowMs);
     const hasFailedHere =
       fault?.endsWith(` failed on ${entry.node}`) === true || earlier?.hasFailedHere === true;
-    const isPlanned = fault === undefined && PLANNED.some((one) => one === cause);
+    // After a restart in place, the cause is still that of the last move.
+    const isRestart = to === last && unservedMs > 0;
+    const isPlanned = fault === undefined && !isRestart && PLANNED.some((one) => one === cause);
     // What happened before such a move cannot be the effect of a fault after it either.
     if (isPlanned && !hasFailedHere) return void this.recent.delete(group);
     if (last === undefined && unservedMs === 0) return;
