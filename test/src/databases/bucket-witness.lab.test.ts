@@ -19,8 +19,8 @@ describeInLab("PostgreSQL on two machines and a bucket", () => {
     native = await NativeLab.open({ nodes: TWO });
     await startBucket(native.lab);
     const add = ["witness", "add", "s3://votes/db", "--endpoint", ENDPOINT];
-    const { code, ...said } = await resultOf(native.lab.node("alpha"), add, KEYS.write);
-    expect(code, JSON.stringify(said)).toBe(0);
+    const { code, reason } = await resultOf(native.lab.node("alpha"), add, KEYS.write);
+    expect({ code, reason }).toEqual({ code: 0, reason });
     native.write();
     await native.writesAgain();
   }, LONG_MS);
