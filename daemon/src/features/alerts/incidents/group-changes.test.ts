@@ -16,11 +16,6 @@ it.each([
     [{ from: "master", to: "cluster1", waitedMs: 6000 }],
   ],
   ["a move by an operator", [FAILOVER, MOVE], []],
-  [
-    "a restart after such a move",
-    [MOVE, { ...MOVE, from: ["cluster1"] }],
-    [{ from: "cluster1", to: "cluster1" }],
-  ],
   ["a move for an update", [{ ...MOVE, cause: "node-mode" }], []],
   ["a move of a group that had failed", [{ ...MOVE, fault: "db failed on master" }], [{ to: "cluster1" }]],
 ])("%s", (_, served, expected) => {
@@ -28,4 +23,11 @@ it.each([
   const entry = { seq: 1, time: "", node: "x", level: "info", name: "group.served" } as const;
   for (const fields of served) changes.take({ ...entry, fields: { group: "web", ...fields } }, 0);
   expect(changes.all(statusDocument(sampleStatus()), 0)).toMatchObject(expected);
+});
+
+it("a node tells its peers of its own restart, whatever the words for the fault", () => {
+  const changes = new GroupChanges();
+  const fields = { ...MOVE, group: "web", from: ["cluster1"], fault: "db failed: it is restarted here" };
+  changes.take({ seq: 1, time: "", node: "cluster1", level: "info", name: "group.served", fields }, 0);
+  expect(changes.afterOwnFailures(0)).toMatchObject([{ from: "cluster1", to: "cluster1" }]);
 });

@@ -42,11 +42,13 @@ export class GroupChanges {
     const { group = "", nodes: [to = ""] = [], from: [last] = [], unservedMs = 0, cause, fault } = fields;
     this.servers.set(group, to);
     const earlier = this.justBefore(group, nowMs);
+    // Peers may miss a quick restart, and then learn of it only from this node.
+    const isRestartHere = fault !== undefined && to === entry.node && last === entry.node;
     const hasFailedHere =
-      fault?.endsWith(` failed on ${entry.node}`) === true || earlier?.hasFailedHere === true;
-    // After a restart in place, the cause is still that of the last move.
-    const isRestart = to === last && unservedMs > 0;
-    const isPlanned = fault === undefined && !isRestart && PLANNED.some((one) => one === cause);
+      isRestartHere ||
+      fault?.endsWith(` failed on ${entry.node}`) === true ||
+      earlier?.hasFailedHere === true;
+    const isPlanned = fault === undefined && PLANNED.some((one) => one === cause);
     // What happened before such a move cannot be the effect of a fault after it either.
     if (isPlanned && !hasFailedHere) return void this.recent.delete(group);
     if (last === undefined && unservedMs === 0) return;
