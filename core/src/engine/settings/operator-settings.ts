@@ -16,7 +16,7 @@ import { cannotServe, everyNodeBut, firstOnes } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 import { isLeftAlone } from "../rules/allocation.js";
 import { finished, placing, whyNotPlaced } from "../rules/place.js";
-import { groupNames, type PlacementState, situationOf } from "../rules/situation.js";
+import { groupNames, type PlacementState, type Situation, situationOf } from "../rules/situation.js";
 
 interface Wanted {
   readonly change: RecordChange;
@@ -408,11 +408,11 @@ function whyNotLeft(
   of: { readonly group?: string; readonly node: string },
 ): string | undefined {
   const { rules, state, record } = changed;
-  if (!hasHindrances(rules, state)) return undefined;
+  const situation = situationOf(rules, state);
+  if (!hasHindrances(situation)) return undefined;
   const { instances } = finished(placing(rules, state));
   const stays = whyItStays(changed, of, instances);
   if (stays !== undefined) return stays;
-  const situation = situationOf(rules, state);
   const isSpare = (node: string): boolean => node !== of.node && record.modes[node] === undefined;
   const unheard = state.nodes.find(({ name, standing }) => standing === "unreachable" && isSpare(name));
   const clones = new Set(rules.groups.flatMap(({ name, clone }) => (clone === undefined ? [] : name)));
@@ -431,10 +431,9 @@ function whyNotLeft(
 }
 
 /** Without any, the groups need not be placed in order to judge a change, which takes long with many. */
-function hasHindrances(rules: PlacementRules, state: PlacementState): boolean {
-  const { obstacles = [], nodes, running } = state;
+function hasHindrances(situation: Situation): boolean {
+  const { obstacles = [], nodes, running } = situation.state;
   if (obstacles.length > 0 || nodes.some(({ standing }) => standing === "unreachable")) return true;
-  const situation = situationOf(rules, state);
   return running.some((one) => isLeftAlone(one, situation));
 }
 
@@ -446,7 +445,7 @@ export function noSuccessor(group: string, why: string): string {
 function whyItStays(
   { rules, state, record }: Changed,
   of: { readonly group?: string; readonly node?: string },
-  instances = hasHindrances(rules, state) ? finished(placing(rules, state)).instances : [],
+  instances = hasHindrances(situationOf(rules, state)) ? finished(placing(rules, state)).instances : [],
 ): string | undefined {
   for (const { group, node, leftAlone, why } of instances) {
     const isMeant = group === (of.group ?? group) && node === (of.node ?? node);
