@@ -51,7 +51,7 @@ describeInLab("incidents", () => {
     await lab.inject({ kind: "power-off", node: "alpha" });
     await untilTold(lab, /^bravo: alpha is not heard; 60 groups moved to bravo/);
     await lab.inject({ kind: "power-off", node: "bravo" });
-    await untilTold(lab, /^charlie: Outage: .*60 groups are not served/);
+    await untilTold(lab, /^charlie: Outage: alpha is not heard \(and 1 more\); 60 groups are not served/);
     await Promise.all(TWO.map((name) => lab.inject({ kind: "start", node: name })));
     await untilTold(lab, /Resolved/);
     expect(toldIn(lab).map(({ name }) => name)).toEqual([
