@@ -7,7 +7,7 @@ import { resolve } from "node:path";
 /** @typedef {{ item: string, tree: string, state: "green" | "red" | "skipped", seconds: number, detail?: string }} Result */
 
 const FILE = "build/verify.jsonl";
-/** No test imports or runs these, except the file itself, and the parts that read every file. */
+/** A change to such a file affects only its own result, and the parts with `readsEveryFile`. */
 const SELF_CONTAINED = /\.test\.ts$|^docs\/benchmarks\.md$/;
 
 /** @type {(args: readonly string[], env?: NodeJS.ProcessEnv) => string} */

@@ -118,7 +118,7 @@ export function canSpare(bytes: number, { freeBytes, totalBytes }: Space): boole
   return freeBytes - bytes > SPARE_SHARE * totalBytes || bytes < SMALL_SHARE * freeBytes;
 }
 
-/** Empties the directories of the data for a copy of `neededBytes`. Returns what has become of their contents, if users had stored any. */
+/** Empties the directories of the data for a copy of `neededBytes`. Returns where the old data is kept, or why it was deleted. Undefined: it was never used. */
 export async function makeRoom(
   here: Installation,
   neededBytes: number,

@@ -26,7 +26,7 @@ it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
   },
 );
 
-it("the history has the gap of a loss that only a node has noticed which was then left alone", () => {
+it("the history has the gap of a lost node, also if a second one is lost before it can notice", () => {
   const schedule = [
     { afterMs: 30_000, fault: { kind: "power-off", node: "bravo" } },
     { afterMs: 3100, fault: { kind: "power-off", node: "alpha" } },
