@@ -143,6 +143,18 @@ describe("a lost node", () => {
     },
   );
 
+  it.each([[[]], [["alpha"]], [["bravo"]], [["alpha", "charlie"]]])(
+    "that is back within a second is the one that is named, when meanwhile %j have looked",
+    async (looking) => {
+      happens("alpha", "isolation.judged", { serves: false });
+      place("alpha", "apart");
+      for (const name of looking) daemons.get(name)?.step();
+      place("alpha");
+      await pass(MINUTE);
+      expect(titles().join("\n")).toMatch(/^bravo: (alpha \w+ not heard)\nbravo: Resolved: \1$/);
+    },
+  );
+
   it("that has no network is silent, even if its media do not show that", async () => {
     shown = { health: undefined };
     place("alpha", "unplugged");

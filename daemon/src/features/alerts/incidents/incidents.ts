@@ -43,6 +43,9 @@ export class Incidents {
   private readonly startedMs: number;
   /** Set while this node is cut off, and afterwards until it hears a peer or has had the time to. */
   private cutOff: { readonly lastMs: number; readonly hasNetwork: boolean } | undefined;
+  /** Since the last step: the nodes that were lost, and whether this one was forbidden to serve. Each counts for a step, however short it was. */
+  private readonly lost = new Set<string>();
+  private wasApart = false;
   private isReady = false;
   private isReporter = false;
 
@@ -63,13 +66,17 @@ export class Incidents {
     this.findings.take(entry);
     this.changes.take(entry, this.host.clock.nowMs());
     const { name, fields } = typed(entry);
+    if (name === "isolation.judged" && fields.serves === false) this.wasApart = true;
     if (name !== "node.changed") return;
+    if (fields.to === "dead") this.lost.add(fields.node ?? "");
     this.peers.forget(fields.node ?? "");
     this.isReady = false;
   }
 
   /** Takes the note of a peer, and returns this node's. */
   exchange(from: string, note: Note): Note {
+    // Without a write of this side, the ledger of a node that was apart would prevail, and blame the others.
+    if (this.lost.has(from)) this.step();
     this.peers.take(from, note);
     return this.note();
   }
@@ -79,7 +86,8 @@ export class Incidents {
     const { host, peers } = this;
     const [status, nowMs] = [host.status(), host.clock.nowMs()];
     const others = status.nodes.filter(({ name, kind }) => kind === "normal" && name !== status.node);
-    peers.use(others.filter(({ state }) => state === "up" || state === "active"));
+    const living = others.filter(({ state }) => state === "up" || state === "active");
+    peers.use(living.filter(({ name }) => !this.lost.has(name)));
     this.found = this.findings.read(status, nowMs);
     // The status does not know the link of every medium, such as a broker.
     const isUnplugged = others.length > 0 && peers.size === 0 && !host.hasNetwork();
@@ -96,6 +104,8 @@ export class Incidents {
     if (this.isReporter) this.report(status);
     if (isInformed) this.findings.forget(this.ledger.incidents, nowMs);
     peers.share(this.note(), this.ledger.by === status.node, nowMs);
+    this.lost.clear();
+    this.wasApart = false;
   }
 
   /** Whether another message has replaced this one. Undefined: this node must hear its peers first. */
@@ -155,7 +165,7 @@ export class Incidents {
     const { self, nowMs, findings, changes } = seen;
     const correlated = correlate(this.ledger.incidents, seen);
     const known = new Set(correlated.filter(isOpen).flatMap(({ faults }) => faults.map(({ id }) => id)));
-    const isApart = this.cutOff !== undefined || status.isolation?.serves === false;
+    const isApart = this.wasApart || this.cutOff !== undefined || status.isolation?.serves === false;
     const isMoreLikely = findings.some(({ id, state }) => state === "young" && !known.has(id));
     const now = {
       self,
