@@ -25,9 +25,19 @@ it.each([
   expect(changes.all(statusDocument(sampleStatus()), 0)).toMatchObject(expected);
 });
 
-it("a node tells its peers of its own restart, whatever the words for the fault", () => {
-  const changes = new GroupChanges();
-  const fields = { ...MOVE, group: "web", from: ["cluster1"], fault: "db failed: it is restarted here" };
-  changes.take({ seq: 1, time: "", node: "cluster1", level: "info", name: "group.served", fields }, 0);
-  expect(changes.afterOwnFailures(0)).toMatchObject([{ from: "cluster1", to: "cluster1" }]);
-});
+it.each([
+  { failedMs: 10_000, isTold: true },
+  { failedMs: 0, isTold: false },
+])(
+  "a node tells its peers of a gap only if its own resource has failed in it: %j",
+  ({ failedMs, isTold }) => {
+    const changes = new GroupChanges();
+    const entry = { seq: 1, time: "", node: "master", level: "info" } as const;
+    changes.take({ ...entry, name: "resource.failed", fields: { group: "web", resource: "db" } }, failedMs);
+    changes.take(
+      { ...entry, name: "group.served", fields: { ...FAILOVER, group: "web", fault: "any" } },
+      16_000,
+    );
+    expect(changes.afterOwnFailures(16_000)).toHaveLength(Number(isTold));
+  },
+);

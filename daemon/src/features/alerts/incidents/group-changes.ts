@@ -1,5 +1,5 @@
 // Where groups have just moved, and how long they were not served, as this node has seen it.
-import { typed } from "@systole/core/events";
+import { isResourceFailure, typed } from "@systole/core/events";
 import { type GroupCause } from "@systole/core/ports";
 import * as v from "valibot";
 import type { JournalEntry } from "../../../node/journal/journal-entry.js";
@@ -34,20 +34,20 @@ export class GroupChanges {
   /** By group: the node that serves it, or has served it last. */
   private readonly servers = new Map<string, string>();
   private readonly recent = new Map<string, Recent>();
+  /** When a resource has last failed on this node. */
+  private failedMs = -Infinity;
 
   /** Call it with every entry of the journal. `nowMs`: monotonic. */
   take(entry: JournalEntry, nowMs: number): void {
-    const { name, fields } = typed(entry);
+    const event = typed(entry);
+    if (isResourceFailure(event)) this.failedMs = nowMs;
+    const { name, fields } = event;
     if (name !== "group.served") return;
     const { group = "", nodes: [to = ""] = [], from: [last] = [], unservedMs = 0, cause, fault } = fields;
     this.servers.set(group, to);
     const earlier = this.justBefore(group, nowMs);
-    // Peers may miss a quick restart, and then learn of it only from this node.
-    const isRestartHere = fault !== undefined && to === entry.node && last === entry.node;
-    const hasFailedHere =
-      isRestartHere ||
-      fault?.endsWith(` failed on ${entry.node}`) === true ||
-      earlier?.hasFailedHere === true;
+    const isOwnFailure = last === entry.node && nowMs - this.failedMs < unservedMs + SAME_CHANGE_MS;
+    const hasFailedHere = (fault !== undefined && isOwnFailure) || earlier?.hasFailedHere === true;
     const isPlanned = fault === undefined && PLANNED.some((one) => one === cause);
     // What happened before such a move cannot be the effect of a fault after it either.
     if (isPlanned && !hasFailedHere) return void this.recent.delete(group);
@@ -70,7 +70,7 @@ export class GroupChanges {
     return [...changes.values()];
   }
 
-  /** The changes that this node has measured best, because it has seen the failure. */
+  /** The changes that this node has measured best, because it has seen the failure. Peers may miss a quick restart. */
   afterOwnFailures(nowMs: number): readonly GroupChange[] {
     return this.offered(nowMs).flatMap(({ change, hasFailedHere }) => (hasFailedHere ? change : []));
   }
