@@ -1,5 +1,19 @@
-import { expect, test } from "vitest";
-import { canSpare } from "./data-directory.js";
+import { execFileSync } from "node:child_process";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { canSpare, makeRoom } from "./data-directory.js";
+import type { Installation } from "./installation.js";
 
 test.each([
   { bytes: 300, freeBytes: 900, isKept: true },
@@ -8,4 +22,27 @@ test.each([
   { bytes: 40, freeBytes: 300, isKept: false },
 ])("$bytes of $freeBytes free on a disk of 1000 are kept: $isKept", ({ bytes, freeBytes, isKept }) => {
   expect(canSpare(bytes, { freeBytes, totalBytes: 1000 })).toBe(isKept);
+});
+
+test.each([
+  { bytes: 1, fate: (path: string) => ({ keptIn: `${path}.kept-19700101T000000` }) },
+  { bytes: Infinity, fate: (path: string) => ({ path, reason: "the disk is too full" }) },
+])("for a copy of $bytes bytes, the fate of each directory is told", async ({ bytes, fate }) => {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), "systole-data-")));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const [data, space] = [join(root, "data"), join(root, "space")];
+  for (const name of ["data/global", "data/pg_tblspc", "data/base/16384", "space/tables"])
+    mkdirSync(join(root, name), { recursive: true });
+  writeFileSync(join(data, "global/pg_control"), "12345678");
+  symlinkSync(space, join(data, "pg_tblspc/16385"));
+  const here = {
+    paths: { data, work: root },
+    host: { clock: { wallMs: () => 0 } },
+    owner: async () => statSync(root),
+    write: async (path: string, text: string) => writeFileSync(path, text),
+    asOwner: async ([program = "", ...args]: string[]) => execFileSync(program, args),
+  } as unknown as Installation;
+
+  expect(await makeRoom(here, bytes, new AbortController().signal)).toEqual([fate(space), fate(data)]);
+  expect([space, data].flatMap((path) => readdirSync(path))).toEqual([]);
 });

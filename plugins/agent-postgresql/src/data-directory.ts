@@ -118,12 +118,15 @@ export function canSpare(bytes: number, { freeBytes, totalBytes }: Space): boole
   return freeBytes - bytes > SPARE_SHARE * totalBytes || bytes < SMALL_SHARE * freeBytes;
 }
 
-/** Empties the directories of the data for a copy of `neededBytes`. Returns where the old data is kept, or why it was deleted. Undefined: it was never used. */
+/** What has become of a directory of the former data. */
+type Fate = { readonly keptIn: string } | { readonly path: string; readonly reason: string };
+
+/** Empties the directories of the data for a copy of `neededBytes`. Data that was never used is deleted, and has no entries in the result. */
 export async function makeRoom(
   here: Installation,
   neededBytes: number,
   signal: AbortSignal,
-): Promise<{ readonly keptIn: string } | { readonly deletedBecause: string } | undefined> {
+): Promise<readonly Fate[]> {
   const { paths } = here;
   const isWorthKeeping =
     (await identityOf(paths)) !== undefined && (await isUsed(here, signal).catch(() => true));
@@ -132,21 +135,22 @@ export async function makeRoom(
   const directories = await directoriesOf(paths);
   const { uid, gid } = await here.owner(signal);
   await here.write(incompleteMark(paths), "", signal);
-  for (const directory of directories) {
+  const fates: Fate[] = [];
+  for (const path of directories) {
     // The links were made by the owner of the data, so root follows them only to what that account owns.
-    if (keeps && (await lstat(directory)).uid === uid && !(await isMountPoint(directory))) {
-      await rename(directory, directory + suffix);
-      await mkdir(directory, 0o700);
-      await lchown(directory, uid, gid);
-    } else
-      await here.asOwner(["find", directory, "-mindepth", "1", "-delete"], signal, { timeoutMs: DELETE_MS });
+    if (keeps && (await lstat(path)).uid === uid && !(await isMountPoint(path))) {
+      await rename(path, path + suffix);
+      await mkdir(path, 0o700);
+      await lchown(path, uid, gid);
+      fates.push({ keptIn: path + suffix });
+    } else {
+      await here.asOwner(["find", path, "-mindepth", "1", "-delete"], signal, { timeoutMs: DELETE_MS });
+      fates.push({ path, reason: keeps ? "the directory cannot be renamed" : "the disk is too full" });
+    }
   }
   await mkdir(paths.data, { recursive: true, mode: 0o700 });
   await lchown(paths.data, uid, gid);
-  if (!isWorthKeeping) return undefined;
-  const keptIn = directories.at(-1) + suffix;
-  if (existsSync(keptIn)) return { keptIn };
-  return { deletedBecause: keeps ? "its directory cannot be renamed" : "the disk is too full" };
+  return isWorthKeeping ? fates : [];
 }
 
 /** Tablespaces, the log, and last the data directory, which names them. */

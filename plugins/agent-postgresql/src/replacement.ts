@@ -35,8 +35,8 @@ const EVENTS = {
   }),
   "postgresql.data-deleted": defineEvent(
     "warn",
-    { reason: "text" },
-    "has deleted its former data for a new copy, and could not keep it: {reason}",
+    { path: "text", reason: "text" },
+    "has deleted its former data in {path} for a new copy, and could not keep it: {reason}",
   ),
   "postgresql.rewind-failed": defineEvent(
     "warn",
@@ -71,9 +71,9 @@ export class Replacement {
       // An attempt that has failed may have lost the link.
       const wal = (await walDirectory(here.paths)) ?? (await textOf(join(work, "wal-directory")));
       if (wal !== undefined) await here.write(join(work, "wal-directory"), wal, signal);
-      const former = await makeRoom(here, primary.bytes, signal);
-      if (former && "keptIn" in former) this.report("postgresql.data-kept", { path: former.keptIn });
-      else if (former) this.report("postgresql.data-deleted", { reason: former.deletedBecause });
+      for (const fate of await makeRoom(here, primary.bytes, signal))
+        if ("keptIn" in fate) this.report("postgresql.data-kept", { path: fate.keptIn });
+        else this.report("postgresql.data-deleted", fate);
       const options = [
         "--checkpoint=fast",
         "--progress",
