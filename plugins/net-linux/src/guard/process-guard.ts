@@ -157,12 +157,13 @@ export class ProcessGuard implements AddressGuard {
   #begin(): void {
     const child = this.#start([String(this.#afterMs), this.#backend], this.#apart);
     const ended = new Promise<void>((resolve) => {
-      // A program that cannot be started emits `error` instead of `exit`.
+      // A program that cannot be started emits `error`.
       child.once("error", (error) => {
         this.#log.error("guard.start-failed", { error: error.message });
         resolve();
       });
-      child.once("exit", () => resolve());
+      // At `exit`, its last report may still be in the pipe.
+      child.once("close", () => resolve());
     });
     const watching: GuardProcess = {
       child,
@@ -173,7 +174,7 @@ export class ProcessGuard implements AddressGuard {
       unsent: "",
     };
     this.#watching = watching;
-    child.stdin?.on("error", () => undefined); // The end of the process is handled by `exit`.
+    child.stdin?.on("error", () => undefined); // The end of the process is handled by `close`.
     const lines = new LineBuffer();
     child.stdout?.setEncoding("utf8");
     child.stdout?.on("data", (piece: string) => {
