@@ -45,6 +45,8 @@ async function withFrozenAlpha(): Promise<{
   await host.must(["sh", "-ec", MOUNT]);
   await lab.start();
   await lab.until("all groups to run", () => lab.nodes.every((one) => runningOn(one) === GROUPS / 2));
+  // A new daemon writes the agreed configuration after its groups have started. A reload waits for that.
+  await lab.systole("alpha", "reload");
   const keeper = spawn("sh", ["-c", FREEZE, `/proc/${String(host.pid)}/root${DISK}`], { detached: true });
   const ended = once(keeper, "exit");
   const thaw = () => (keeper.stdin.end(), ended);

@@ -50,10 +50,10 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "claims without a higher epoch",
-    function: "GroupClaim.own",
+    function: "GroupClaim.accept",
     check: "growth",
-    by: (original: Original, claim: { readonly epoch: number }) =>
-      original({ ...claim, epoch: claim.epoch - 1 }),
+    by: (original: Original, claim: { readonly epoch: number }, why: unknown) =>
+      original({ ...claim, epoch: claim.epoch - 1 }, why),
     knownSeed: 1,
   },
   {
@@ -107,7 +107,7 @@ export const MUTATIONS: readonly Mutation[] = [
     function: "Roster.find",
     check: "strangers",
     by: (original: Original, name: string) => original(name) ?? original("alpha"),
-    knownSeed: 44,
+    knownSeed: 75,
   },
   {
     what: "starts a group before the one that it must follow",
@@ -145,7 +145,7 @@ export const MUTATIONS: readonly Mutation[] = [
     function: "deathAtMs",
     check: "late",
     by: () => Number.POSITIVE_INFINITY,
-    knownSeed: 16,
+    knownSeed: 38,
   },
   {
     what: "treats every claim as confirmed by another node",
