@@ -36,8 +36,9 @@ describeInLab("commands in a cloud", () => {
     await lab.until("the fault", async () => (await lab.status("alpha")) === undefined, 90_000);
     cloud.health = "down";
     await lab.until(
-      "bravo to doubt",
-      async () => (await lab.status("bravo"))?.alerts?.some(({ name }) => name === "resource-in-doubt"),
+      "bravo to doubt, and to know why",
+      async () =>
+        (await lab.status("bravo"))?.alerts?.some(({ text }) => /cannot tell whether.*HTTP 503/.test(text)),
       90_000,
     );
     cloud.health = "good";

@@ -75,7 +75,7 @@ async function observe(worker: Worker, order: DrillOrder, before: StatusDocument
   return { state: problem === undefined ? "done" : "failed", problem, measured, line };
 }
 
-/** `doubt`: why an address was in doubt on the observer. The client cannot notice that, because its requests do not leave the machine then. */
+/** `doubt`: why an address was last in doubt on the observer. The client cannot notice that, because its requests do not leave the machine then. */
 async function watchGroup(
   worker: Worker,
   { group, observer }: DrillOrder,
@@ -89,7 +89,7 @@ async function watchGroup(
     if (node !== history.at(-1)?.node) history.push({ sinceMs: worker.jobs.clock.nowMs(), node });
     const { resources = [] } = status?.groups.find(({ key }) => key === group) ?? {};
     if (node === observer)
-      doubt ??= resources.find(({ agent, inDoubt }) => agent === "ipaddr" && inDoubt)?.reason;
+      doubt = resources.find(({ agent, inDoubt }) => agent === "ipaddr" && inDoubt)?.reason ?? doubt;
     await worker.jobs.pause(POLL_MS);
   }
   return { history, doubt };
