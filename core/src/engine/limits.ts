@@ -80,7 +80,7 @@ export const LIMITS = {
   elsewhereAgainMs: 3000,
   /** … plus this much for each node before it in the configuration, so that two nodes do not keep detecting each other's questions. */
   elsewhereTurnMs: 700,
-  /** The quorum is asked every quarter of `deadtime`, but within these bounds. */
+  /** The quorum is asked every quarter of `deadtime`, but within these bounds. The lower one holds only without a grant. */
   shortestQuorumPauseMs: 250,
   longestQuorumPauseMs: 5000,
   /** Interval at which a kernel repeats its question for a neighbour's hardware address. A node that has stopped its groups waits longer for its peers. */

@@ -30,21 +30,34 @@ describe("asking the quorum", () => {
   let asked: Extract<PolicyOutput, { kind: "quorum.ask" }>[];
   let poll: QuorumPoll;
 
-  beforeEach(() => {
+  function begin(deadMs: number): void {
     asked = [];
     let id = 0;
     poll = new QuorumPoll({
       self: "master",
       nodes: () => ["master", "cluster1", "cluster2"],
-      deadMs: 1000,
-      answerWithinMs: 400,
+      deadMs,
+      answerWithinMs: 0.4 * deadMs,
       nextId: () => (id += 1),
       emit: (output) => void (output.kind === "quorum.ask" && asked.push(output)),
     });
-  });
+  }
+  beforeEach(() => begin(1000));
 
   const answer = (...answers: readonly QuorumAnswer[]): void =>
     poll.report(asked.at(-1)?.id ?? -1, named(...answers));
+
+  it.each([40, 100, 250, 500, 1000, 60_000])(
+    "keeps a grant with a deadtime of %i ms, also if every second question fails",
+    (deadMs) => {
+      begin(deadMs);
+      for (let nowMs = 0; nowMs < 10 * deadMs; nowMs = poll.deadline(nowMs)) {
+        if (nowMs > 0) expect(poll.verdict(nowMs)).toBe("granted");
+        poll.tick(true, ["cluster2"], false, nowMs);
+        answer(asked.length % 2 === 1 ? GRANTED : GONE);
+      }
+    },
+  );
 
   it("does not ask while all nodes are heard", () => {
     poll.tick(false, ["cluster1", "cluster2"], false, 0);

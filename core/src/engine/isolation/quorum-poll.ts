@@ -92,17 +92,18 @@ export class QuorumPoll {
     this.answers = answers;
     this.answered = true;
     const answer = combineAnswers(answers, question.ours);
-    if (answer.kind === "unreachable") return;
-    this.denied = answer.kind === "denied";
-    if (answer.kind === "denied") {
-      this.grantedUntilMs = Number.NEGATIVE_INFINITY;
-      return;
+    const { askedAtMs } = question;
+    const { deadMs } = this.init;
+    if (answer.kind !== "unreachable") this.denied = answer.kind === "denied";
+    if (answer.kind === "denied") this.grantedUntilMs = Number.NEGATIVE_INFINITY;
+    if (answer.kind === "granted") {
+      this.ends = answer.forMs !== undefined;
+      this.grantedUntilMs = askedAtMs + (answer.forMs ?? deadMs);
     }
-    const { forMs } = answer;
+    // With a short deadtime, a grant would end within the shortest pause.
+    if (askedAtMs < this.grantedUntilMs) this.nextAtMs = Math.min(this.nextAtMs, askedAtMs + deadMs / 4);
     // A grant with an expiry time is renewed after half of it, not before, because no other node can get it meanwhile.
-    this.ends = forMs !== undefined;
-    if (forMs !== undefined) this.nextAtMs = question.askedAtMs + forMs / 2;
-    this.grantedUntilMs = question.askedAtMs + (forMs ?? this.init.deadMs);
+    if (answer.kind === "granted" && answer.forMs !== undefined) this.nextAtMs = askedAtMs + answer.forMs / 2;
   }
 
   /** Earlier answers are out of date. */
