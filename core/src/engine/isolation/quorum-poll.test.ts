@@ -61,6 +61,20 @@ describe("asking the quorum", () => {
     },
   );
 
+  it.each([40, 100, 250, 1000, 60_000])(
+    "sleeps between questions that get no answer, with a deadtime of %i ms",
+    (deadMs) => {
+      begin(deadMs);
+      let nowMs = 0;
+      for (let ticks = 0; ticks < 10; ticks += 1) {
+        poll.tick(true, [], false, nowMs);
+        expect(poll.deadline(nowMs)).toBeGreaterThan(nowMs);
+        nowMs = poll.deadline(nowMs);
+      }
+      expect(asked).toHaveLength(9);
+    },
+  );
+
   it("does not ask while all nodes are heard", () => {
     poll.tick(false, ["cluster1", "cluster2"], false, 0);
     expect(asked).toEqual([]);

@@ -57,13 +57,13 @@ export class QuorumPoll {
     this.side = side;
     if (!wanted) return;
     this.wantedSinceMs ??= nowMs;
-    const overdue = this.question !== undefined && nowMs >= this.question.askedAtMs + this.init.deadMs;
-    if (nowMs < this.nextAtMs || (this.question !== undefined && !overdue)) return;
+    if (nowMs < this.nextAtMs) return;
     const { self, nextId, emit, deadMs: believedForMs } = this.init;
     const nodes = this.init.nodes();
     const ours = [self, ...certain];
     this.question = { id: nextId(), askedAtMs: nowMs, ours };
-    this.nextAtMs = nowMs + this.pauseMs;
+    // Unless it is answered before.
+    this.nextAtMs = nowMs + Math.max(this.init.deadMs, this.pauseMs);
     const question = {
       self,
       nodes,
@@ -100,10 +100,14 @@ export class QuorumPoll {
       this.ends = answer.forMs !== undefined;
       this.grantedUntilMs = askedAtMs + (answer.forMs ?? deadMs);
     }
-    // With a short deadtime, a grant would end within the shortest pause.
-    if (askedAtMs < this.grantedUntilMs) this.nextAtMs = Math.min(this.nextAtMs, askedAtMs + deadMs / 4);
+    this.nextAtMs = askedAtMs + this.pauseAfter(answer, askedAtMs);
+  }
+
+  private pauseAfter(answer: QuorumAnswer, askedAtMs: number): number {
     // A grant with an expiry time is renewed after half of it, not before, because no other node can get it meanwhile.
-    if (answer.kind === "granted" && answer.forMs !== undefined) this.nextAtMs = askedAtMs + answer.forMs / 2;
+    if (answer.kind === "granted" && answer.forMs !== undefined) return answer.forMs / 2;
+    // With a short deadtime, a grant would end within the shortest pause.
+    return askedAtMs < this.grantedUntilMs ? Math.min(this.pauseMs, this.init.deadMs / 4) : this.pauseMs;
   }
 
   /** Earlier answers are out of date. */
@@ -141,10 +145,8 @@ export class QuorumPoll {
 
   deadline(nowMs: number): number {
     if (this.wantedSinceMs === undefined) return this.giveBackAtMs;
-    const { deadMs } = this.init;
-    const askMs = this.question === undefined ? this.nextAtMs : this.question.askedAtMs + deadMs;
     const ends = [this.grantedUntilMs, this.wantedSinceMs + this.patientForMs].filter((atMs) => atMs > nowMs);
-    return Math.min(askMs, ...ends);
+    return Math.min(this.nextAtMs, ...ends);
   }
 
   /** The last answer of each quorum. */
