@@ -322,7 +322,8 @@ function checkedTimings(
     checkStonith(self.name, cluster, systoleYaml.settings.quorum, found);
     const times = membershipTimings(cluster, found, written.times);
     const resources = groups.reduce((sum, group) => sum + group.resources.length, 0);
-    checkFastTimes(cluster, times, machine, resources, found);
+    const plugins = systoleYaml.settings.plugins?.map(({ use }) => use) ?? [];
+    checkFastTimes(cluster, times, machine, { resources, plugins }, found);
     return times;
   });
 }

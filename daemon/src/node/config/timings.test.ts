@@ -68,11 +68,11 @@ describe("a deadtime below 500 ms", () => {
   const warned = (
     text: string,
     machine: { isVirtual(): boolean; processors(): number },
-    resources = 100,
+    { resources = 100, plugins = ["quorum-majority"] } = {},
   ): string => {
     const problems = new Problems("ha.cf");
     const cluster = parseHaCf(text, "ha.cf").value;
-    checkFastTimes(cluster, membershipTimings(cluster, problems), machine, resources, problems);
+    checkFastTimes(cluster, membershipTimings(cluster, problems), machine, { resources, plugins }, problems);
     return problems.found.map(({ code, message }) => `${code}: ${message}`).join("\n");
   };
   const physical = { isVirtual: () => false, processors: () => 4 };
@@ -92,7 +92,11 @@ describe("a deadtime below 500 ms", () => {
   });
 
   it("is reported with more resources than milliseconds", () => {
-    expect(warned(FAST, physical, 101)).toContain("a step for 101 resources can take longer");
+    expect(warned(FAST, physical, { resources: 101 })).toContain("a step for 101 resources can take longer");
+  });
+
+  it.each(["quorum-witness", "@systole/quorum-etcd"])("is reported with %s", (plugin) => {
+    expect(warned(FAST, physical, { plugins: [plugin] })).toContain("unless the witness or etcd answers");
   });
 
   it("is the limit", () => {

@@ -86,7 +86,7 @@ export function checkFastTimes(
   { times, serialPorts, brokers }: Pick<ClusterSettings, "times" | "serialPorts" | "brokers">,
   { deadMs }: Pick<MembershipTimings, "deadMs">,
   machine: Pick<Machine, "isVirtual" | "processors">,
-  resources: number,
+  { resources, plugins }: { readonly resources: number; readonly plugins: readonly string[] },
   problems: Problems,
 ): void {
   if (deadMs >= FAST_DEADTIME_MS) return;
@@ -95,6 +95,9 @@ export function checkFastTimes(
     ...(machine.processors() < 2 ? ["this machine has one processor, which any program can keep busy"] : []),
     ...(serialPorts.length > 0 ? ["a serial line is too slow for so many status messages"] : []),
     ...(brokers.length > 0 ? ["messages through an MQTT broker can take longer"] : []),
+    ...(plugins.some((name) => /quorum-(witness|etcd)$/.test(name))
+      ? ["a node stops its groups unless the witness or etcd answers within about a quarter of it"]
+      : []),
     ...(resources > deadMs ? [`a step for ${resources} resources can take longer`] : []),
   ];
   if (reasons.length === 0) return;
