@@ -70,7 +70,10 @@ function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolea
       ...standingAt(accounts, fromMs),
     })),
   );
-  const handovers = accounts.flatMap(({ track }) => track.filter(({ isHandedOver }) => isHandedOver));
+  // A node that was cut off or paused hears of a handover long after it.
+  const handovers = accounts.flatMap(({ watch, track }) =>
+    track.filter(({ atMs, isHandedOver }) => isHandedOver === true && entryAt(watch, atMs)?.view === "whole"),
+  );
   const isSeam = ({ fromMs, toMs, state, nodes }: Span, next: Span): boolean => {
     if (toMs - fromMs >= SEAM_MS) return false;
     if (state !== "unserved") return nodes.length > 1 && !hasCopies && next.state === "served";

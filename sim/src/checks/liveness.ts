@@ -143,12 +143,23 @@ export function serviceProblems(cluster: SimulatedCluster, around: Surroundings)
       (name) => around === "fencing" || cluster.nodes.get(name)?.alive === true,
     );
     if (stoppable.length > 1) return [`${key} runs on ${stoppable.join(" and ")}`];
-    if (holders.length > 0) return [];
+    if (holders.length > 0 || awaitsNextAttempt(cluster, key)) return [];
     wanted ??= place(placement, stateOf(cluster, claimed)).instances;
     const placed = wanted.find((one) => one.group === group);
     const isPossible = placed?.node !== undefined && !isInMaintenance(cluster, placed.node, group);
     return isPossible ? [`no node serves ${key}, although ${placed.node} can`] : [];
   });
+}
+
+/** A group that has failed on the last node that can run it starts there again after a pause. */
+function awaitsNextAttempt(cluster: SimulatedCluster, key: string): boolean {
+  return [...cluster.nodes.values()].some(
+    ({ alive, engine }) =>
+      alive &&
+      engine
+        .view()
+        .groups.some((one) => one.key === key && one.state === "failed" && one.owner === undefined),
+  );
 }
 
 /** Returns every problem of a cluster whose faults have ended. Empty: each group is served where it should be, and all nodes are stable and agree. */

@@ -23,6 +23,9 @@ export type LifeKind = "init" | "mixed" | "placed" | "watchdog";
 
 /** One of so many lives has the longest time for recovery, see `LifeInit.wholePeace`. */
 const WHOLE_PEACE_EVERY = 10;
+/** One in so many clusters of `init` has the preset `fast`, whose deadtime is shorter than some fixed pauses of the engine. */
+const FAST_EVERY = 7;
+const FAST_TIMES = { keepaliveMs: 20, deadMs: 100 } as const;
 
 /** One of so many lives of two nodes is a mixed pair. */
 const MIXED_EVERY = 8;
@@ -78,7 +81,7 @@ function ordinaryLife(seed: number, authenticator: Authenticator, mustBeMixed: b
 
 function initLife(seed: number, authenticator: Authenticator): LifeInit {
   const random = new Random(seed ^ INIT_SEED);
-  const scene = initScene(random);
+  const scene = { ...initScene(random), ...(seed % FAST_EVERY === 0 && FAST_TIMES) };
   const usual = randomSchedule(random, scene);
   const schedule = random.chance(1 / SPECIAL_EVERY) ? specialSchedule(usual, scene, random) : usual;
   return { scene, schedule, seed: random.seed(), authenticator, wholePeace: seed % WHOLE_PEACE_EVERY === 0 };

@@ -34,3 +34,7 @@ it("the history has the gap of a lost node, also if a second one is lost before 
   const life = lifeOfSeed(149, AUTHENTICATOR, "init");
   expect(live(withSpanCheck({ ...life, schedule })).complaints).toEqual([]);
 });
+
+it("the history has a gap that begins when a paused node hears of an earlier handover", () => {
+  expect(live(withSpanCheck(lifeOfSeed(455, AUTHENTICATOR, "init"))).complaints).toEqual([]);
+});

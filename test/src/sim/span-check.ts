@@ -66,7 +66,11 @@ class SpanCheck implements Observer {
   private readonly unstopped = new Set<string>();
   private readonly views = new Map<string, unknown>();
   private readonly aliveSinceMs = new Map<string, number>();
-  /** The moments at which the last daemon has ended that could have noticed an earlier loss. */
+  private readonly endedAtMs = new Map<string, number>();
+  /**
+   * The moments at which the last daemon has ended that could have noticed an earlier loss. Also absences shorter than deadtime: the peers cannot tell
+   * them from the restart of a daemon, whose groups keep running.
+   */
   private readonly unwitnessed: Period[] = [];
   private readonly blind = new Periods();
   private readonly groups: readonly Measured[];
@@ -96,7 +100,11 @@ class SpanCheck implements Observer {
       if (former !== undefined) recorder.restore(former.tracks, nowMs, names);
       this.recorders.set(name, recorder);
       this.aliveSinceMs.set(name, nowMs);
+      const fromMs = this.endedAtMs.get(name) ?? -Infinity;
+      if (what === "begins" && nowMs - fromMs < this.cluster.plan.deadMs)
+        this.unwitnessed.push({ fromMs, toMs: nowMs });
     } else {
+      this.endedAtMs.set(name, nowMs);
       former?.end(nowMs, names);
       this.aliveSinceMs.delete(name);
       const isWitnessed = Math.min(...this.aliveSinceMs.values()) <= nowMs - 2 * this.cluster.plan.deadMs;
@@ -136,7 +144,11 @@ class SpanCheck implements Observer {
           (node.frozen || node.paused || node.isSlow || (!node.alive && node.running.size > 0)),
       );
     this.blind.note(isBlind, nowMs);
-    for (const group of isBlind ? [] : this.groups) {
+    for (const group of this.groups) {
+      if (isBlind) {
+        group.last = [];
+        continue;
+      }
       const { key, resources, unserved, unsure } = group;
       const servers = this.outages.servers(key);
       if (servers.length > 0) group.last = servers;
