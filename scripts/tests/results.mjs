@@ -8,7 +8,7 @@ import { resolve } from "node:path";
 
 const FILE = "build/verify.jsonl";
 /** A change to such a file affects only its own result, and the parts with `readsEveryFile`. */
-const SELF_CONTAINED = /\.test\.ts$|^docs\/benchmarks\.md$/;
+const SELF_CONTAINED = /\.test\.ts$|^docs\/benchmarks\.md$|^CHANGELOG\.md$/;
 
 /** @type {(args: readonly string[], env?: NodeJS.ProcessEnv) => string} */
 function git(args, env) {
