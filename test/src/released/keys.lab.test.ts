@@ -7,13 +7,15 @@ import { openPair } from "../lab-kit/pair.js";
 import { programAt, releasedLauncher } from "./released-program.js";
 
 const DONE = { code: 0, ok: true, changed: true };
+/** A rotation has three steps on each node. */
+const LONGEST_MS = 120_000;
 
 describeInLab("release ae89503 on cluster1, and today's program on master", () => {
   let lab: Lab;
   let launcher: string;
 
   const released = (...args: readonly string[]) =>
-    lab.node("cluster1").host.must([process.execPath, launcher, ...args]);
+    lab.node("cluster1").host.must([process.execPath, launcher, ...args], "", LONGEST_MS);
   const todays = (...args: readonly string[]) => resultOf(lab.node("master"), args);
   const authkeys = () => lab.nodes.map((node) => node.read("/etc/ha.d/authkeys"));
 
