@@ -6,6 +6,7 @@ import { afterEach, expect, it, vi } from "vitest";
 import { FakeCluster, sampleStatus } from "../../testkit/fake-cluster.js";
 import type { ClusterStatus } from "../status/status-document.js";
 import { Calls } from "./calls.js";
+import { DaemonServices } from "./daemon-services.js";
 import { MAX_BODY_BYTES, type DaemonContext, type Service } from "./service.js";
 
 const opened: Calls[] = [];
@@ -116,4 +117,12 @@ it("lets readers make only the calls that the service permits", async () => {
     { node: "master", ok: true },
     { node: "cluster1", ok: true },
   ]);
+});
+
+it("cancels the first call of a daemon if it comes after the stop", async () => {
+  const daemon = { handle: new FakeCluster(), model: () => ({ self: "master" }) } as unknown as DaemonContext;
+  const services = new DaemonServices(daemon, [], () => Promise.resolve(() => false));
+  await services.close();
+  const question = { command: "call", service: "status", nodes: ["master"] } as const;
+  expect(await services.request(question, false)).toMatchObject([{ ok: false, code: "lost" }]);
 });

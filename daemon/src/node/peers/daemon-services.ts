@@ -31,6 +31,7 @@ export class DaemonServices implements PeerAccess {
   private readonly tasks = new Map<string, DaemonTask>();
   private readonly endWatching: () => void;
   private calls: Promise<Calls> | undefined;
+  private isClosed = false;
   private status: ClusterWideStatus | undefined;
   /** Tasks start, change and stop one after the other. */
   private lastChange: Promise<void> = Promise.resolve();
@@ -99,6 +100,7 @@ export class DaemonServices implements PeerAccess {
   }
 
   async close(): Promise<void> {
+    this.isClosed = true;
     this.endWatching();
     await this.calls?.then((calls) => calls.close()).catch(this.logFailure("calls"));
     this.forEachHook(async (name) => this.tasks.get(name)?.stop());
@@ -112,14 +114,13 @@ export class DaemonServices implements PeerAccess {
   }
 
   private loaded(): Promise<Calls> {
-    return (this.calls ??= import("./calls.js").then(
-      async (module) =>
-        new module.Calls(
-          this.context,
-          await this.crcWatch(),
-          Object.assign({}, ...this.parts.map(({ calls }) => calls)),
-        ),
-    ));
+    return (this.calls ??= import("./calls.js").then(async (module) => {
+      const services = Object.assign({}, ...this.parts.map(({ calls }) => calls)) as Services;
+      const calls = new module.Calls(this.context, await this.crcWatch(), services);
+      // A task may make its first call while the daemon stops.
+      if (this.isClosed) calls.close();
+      return calls;
+    }));
   }
 
   private logFailure(service: string): (error: unknown) => void {
