@@ -1,6 +1,7 @@
 // `systole run`: runs the daemon in the foreground, from reading the configuration to the last line of the log.
 import { rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import type { ClusterModel } from "@systole/core";
 import { logEvent, newEvent } from "@systole/core/events";
 import { FileStore, NodeClock } from "@systole/core/node";
@@ -409,7 +410,10 @@ export async function run(
     const thirdParty = guard.plugins.flatMap(({ sdkRange, plugin }) =>
       sdkRange === undefined ? [] : plugin.name,
     );
-    await warnOfOpenResources(before, thirdParty, opened.log);
+    const resources = await stayingOpen(before);
+    // The process ends in any case.
+    if (Object.keys(resources).length > 0)
+      opened.log.warn("daemon.left-open", { resources, outsidePlugins: thirdParty });
     return exitCode;
   } catch (error) {
     opened.log.error("daemon.failed", { error });
@@ -420,16 +424,18 @@ export async function run(
   }
 }
 
-/** Logs timers and sockets that were not closed. The process ends in any case. */
-async function warnOfOpenResources(
-  before: OpenResources,
-  outsidePlugins: readonly string[],
-  log: Logger,
-): Promise<void> {
-  // A socket that was just closed, such as that of `systole stop`, disappears at the end of this turn of the event loop, after its immediates.
-  await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
-  const resources = leftOpen(before, openResources());
-  if (Object.keys(resources).length > 0) log.warn("daemon.left-open", { resources, outsidePlugins });
+/** A socket, pipe or file that is being closed needs some turns of the event loop to disappear. */
+const CLOSING = { looks: 25, everyMs: 10 } as const;
+
+/** Counts, by name, the timers and sockets that were opened since `before`, and that nothing closes. */
+export async function stayingOpen(before: OpenResources): Promise<Readonly<Record<string, number>>> {
+  for (let looks = 1; ; looks += 1) {
+    // A timer counts as open until its callback has returned.
+    await nextTurn();
+    const resources = leftOpen(before, openResources());
+    if (Object.keys(resources).length === 0 || looks === CLOSING.looks) return resources;
+    await pause(CLOSING.everyMs);
+  }
 }
 
 type OpenResources = ReadonlyMap<string, number>;
@@ -441,8 +447,7 @@ export function openResources(): OpenResources {
   return counts;
 }
 
-/** Counts, by name, the resources that were opened since `before` and are still open. */
-export function leftOpen(before: OpenResources, now: OpenResources): Readonly<Record<string, number>> {
+function leftOpen(before: OpenResources, now: OpenResources): Readonly<Record<string, number>> {
   const more = [...now].map(([kind, count]) => [kind, count - (before.get(kind) ?? 0)] as const);
   // A request to the file system ends by itself, and the log may still be writing its last line.
   return Object.fromEntries(more.filter(([kind, count]) => count > 0 && !kind.startsWith("FSReq")));

@@ -1,12 +1,14 @@
 // Tests that the daemon survives uncaught errors of plugins, and ends after its own.
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type PluginHost, Transport } from "@systole/sdk";
 import { RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { leftOpen, openResources } from "../run.js";
+import { openResources, stayingOpen } from "../run.js";
 import type { LoadedPlugin } from "./load-plugins.js";
 import { inOwnContext } from "./plugin-context.js";
 import { LOGGED, PluginGuard, SHOWN_MS } from "./plugin-guard.js";
@@ -150,17 +152,14 @@ describe("an uncaught error", () => {
 });
 
 describe("resources that are left open", () => {
-  it("are those that were opened since, and keep the process alive", () => {
+  it("are those that were opened since, and keep the process alive", async () => {
     const before = openResources();
-    const timer = setInterval(() => undefined, 60_000);
-    const unheld = setInterval(() => undefined, 60_000).unref();
-    expect(leftOpen(before, openResources())).toEqual({ Timeout: 1 });
-    clearInterval(timer);
-    clearInterval(unheld);
-    expect(leftOpen(before, openResources())).toEqual({});
-  });
-
-  it("do not include a write that is under way", () => {
-    expect(leftOpen(new Map(), new Map([["FSReqCallback", 1]]))).toEqual({});
+    const server = createServer().listen(0, "127.0.0.1");
+    const unheld = createServer().listen(0, "127.0.0.1").unref();
+    await Promise.all([once(server, "listening"), once(unheld, "listening")]);
+    expect(await stayingOpen(before)).toMatchObject({ TCPServerWrap: 1 });
+    unheld.close();
+    setTimeout(() => server.close(), 30);
+    expect(await stayingOpen(before)).not.toHaveProperty("TCPServerWrap");
   });
 });
