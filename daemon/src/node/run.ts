@@ -447,7 +447,8 @@ export function openResources(): OpenResources {
   return counts;
 }
 
-function leftOpen(before: OpenResources, now: OpenResources): Readonly<Record<string, number>> {
+/** Counts, by name, the resources that were opened since `before` and are still open. */
+export function leftOpen(before: OpenResources, now: OpenResources): Readonly<Record<string, number>> {
   const more = [...now].map(([kind, count]) => [kind, count - (before.get(kind) ?? 0)] as const);
   // A request to the file system ends by itself, and the log may still be writing its last line.
   return Object.fromEntries(more.filter(([kind, count]) => count > 0 && !kind.startsWith("FSReq")));

@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { type PluginHost, Transport } from "@systole/sdk";
 import { RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { openResources, stayingOpen } from "../run.js";
+import { leftOpen, openResources, stayingOpen } from "../run.js";
 import type { LoadedPlugin } from "./load-plugins.js";
 import { inOwnContext } from "./plugin-context.js";
 import { LOGGED, PluginGuard, SHOWN_MS } from "./plugin-guard.js";
@@ -152,7 +152,21 @@ describe("an uncaught error", () => {
 });
 
 describe("resources that are left open", () => {
-  it("are those that were opened since, and keep the process alive", async () => {
+  it("are those that were opened since, and keep the process alive", () => {
+    const before = openResources();
+    const timer = setInterval(() => undefined, 60_000);
+    const unheld = setInterval(() => undefined, 60_000).unref();
+    expect(leftOpen(before, openResources())).toEqual({ Timeout: 1 });
+    clearInterval(timer);
+    clearInterval(unheld);
+    expect(leftOpen(before, openResources())).toEqual({});
+  });
+
+  it("do not include a write that is under way", () => {
+    expect(leftOpen(new Map(), new Map([["FSReqCallback", 1]]))).toEqual({});
+  });
+
+  it("do not include one that is closed a moment later", async () => {
     const before = openResources();
     const server = createServer().listen(0, "127.0.0.1");
     const unheld = createServer().listen(0, "127.0.0.1").unref();
