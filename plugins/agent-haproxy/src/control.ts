@@ -269,6 +269,8 @@ async function removeFiles(proxy: Proxy): Promise<void> {
 }
 
 async function connected(path: string, signal: AbortSignal): Promise<Socket> {
+  // With a signal that is already aborted, Node.js reports an error and connects all the same.
+  signal.throwIfAborted();
   const socket = connect({ path, signal }).on("error", () => undefined);
   await once(socket, "connect");
   return socket;

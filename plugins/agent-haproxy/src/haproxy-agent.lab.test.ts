@@ -11,10 +11,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
 import type { ResourceSpec } from "@systole/sdk";
-import { everyProcess } from "@systole/sdk/node";
+import { everyProcess, SystemdUnits } from "@systole/sdk/node";
 import { contractFor, RecordingLogger, runCase } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { Control } from "./control.js";
 import { HaproxyAgent } from "./haproxy-agent.js";
+import { proxyOf } from "./proxy.js";
+import { type Running, survey } from "./survey.js";
 
 const BINARY = "/usr/sbin/haproxy";
 const RUNNING = expect.objectContaining({ ok: true, state: "running" });
@@ -239,4 +242,16 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
       expect([...answers]).toEqual(["one"]);
     },
   );
+
+  test("leaves no connection to its command socket open after a renewal that was aborted", async () => {
+    const pipes = () => process.getActiveResourcesInfo().filter((kind) => kind === "PipeWrap").length;
+    const before = pipes();
+    expect(await agent.start(resource, signal)).toEqual(RUNNING);
+    const proxy = await proxyOf(resource, { command: [], environment: {} }, join(directory, "default"));
+    const [programs, clock] = [new NodeProcesses(), new NodeClock()];
+    const control = new Control(programs, clock, new SystemdUnits(programs, clock, log));
+    const renewal = control.renew(proxy, (await survey(proxy)) as Running, true, AbortSignal.abort());
+    await expect(renewal).rejects.toMatchObject({ name: "AbortError" });
+    await expect.poll(pipes).toBeLessThanOrEqual(before);
+  });
 });
