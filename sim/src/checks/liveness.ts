@@ -1,6 +1,7 @@
 // Checks that groups are served: soon after a fault if healthy nodes hear each other, and completely after all faults have ended.
 import {
   type FailureRecord,
+  LIMITS,
   place,
   type PlacedInstance,
   type PlacementState,
@@ -32,6 +33,7 @@ const OPERATIONS = 60;
 export class LateServiceCheck implements Observer {
   private dueMs = 0;
   private readonly unservedSince = new ConditionTimes();
+  private readonly failedSince = new ConditionTimes();
   private readonly groups: readonly ClaimedGroup[];
 
   constructor(
@@ -58,7 +60,9 @@ export class LateServiceCheck implements Observer {
     const { plan, operationMs } = this.cluster;
     const fencingMs = plan.watchdog === undefined ? FENCING_MS : WATCHDOG_MS;
     const boundMs = TAKEOVER_DEADTIMES * plan.deadMs + fencingMs + OPERATIONS * operationMs;
-    const problems = this.isUndisturbed() ? this.unserved() : [];
+    const isUndisturbed = this.isUndisturbed();
+    if (!isUndisturbed) this.failedSince.update([], nowMs);
+    const problems = isUndisturbed ? this.unserved() : [];
     for (const [problem, sinceMs] of this.unservedSince.update(problems, nowMs))
       if (nowMs - sinceMs > boundMs && nowMs - sinceMs <= boundMs + EVERY_MS)
         this.complaints.add("late", nowMs, `${problem}, since ${Math.round(sinceMs)} ms`);
@@ -91,7 +95,10 @@ export class LateServiceCheck implements Observer {
   }
 
   private unserved(): readonly string[] {
-    if (this.cluster.plan.placement !== undefined) return serviceProblems(this.cluster, this.around);
+    if (this.cluster.plan.placement !== undefined) {
+      const pausing = this.pausing();
+      return serviceProblems(this.cluster, this.around, (key) => pausing.includes(key));
+    }
     return this.groups
       .filter((group) => runsOn(this.cluster, group).length === 0 && !this.hasFailed(group))
       .filter((group) => this.isAllowed(group))
@@ -108,6 +115,17 @@ export class LateServiceCheck implements Observer {
       );
       return modes[name] === undefined && !isBanned;
     });
+  }
+
+  /** The groups that have failed on the last node that can run them, until the longest pause before their next start there is over. */
+  private pausing(): readonly string[] {
+    const { nodes, nowMs } = this.cluster;
+    const failed = [...nodes.values()]
+      .flatMap(({ alive, engine }) => (alive ? engine.view().groups : []))
+      .filter(({ state, owner }) => state === "failed" && owner === undefined)
+      .map(({ key }) => key);
+    const sinceMs = this.failedSince.update(failed, nowMs);
+    return failed.filter((key) => nowMs - (sinceMs.get(key) ?? nowMs) <= LIMITS.longestHoldDownMs);
   }
 
   /** Whether a group has failed on a node. The next attempt may then come later. */
@@ -128,7 +146,11 @@ function canServe({ frozen, isSlow, engine, plan }: SimNode): boolean {
 }
 
 /** Returns groups that two nodes serve, and groups that no node serves although one could. Groups and nodes in maintenance are left out. */
-export function serviceProblems(cluster: SimulatedCluster, around: Surroundings): readonly string[] {
+export function serviceProblems(
+  cluster: SimulatedCluster,
+  around: Surroundings,
+  isExcused: (key: string) => boolean = () => false,
+): readonly string[] {
   const { placement } = cluster.plan;
   if (placement === undefined) return [];
   const claimed = claimedGroups(cluster.plan);
@@ -143,23 +165,12 @@ export function serviceProblems(cluster: SimulatedCluster, around: Surroundings)
       (name) => around === "fencing" || cluster.nodes.get(name)?.alive === true,
     );
     if (stoppable.length > 1) return [`${key} runs on ${stoppable.join(" and ")}`];
-    if (holders.length > 0 || awaitsNextAttempt(cluster, key)) return [];
+    if (holders.length > 0 || isExcused(key)) return [];
     wanted ??= place(placement, stateOf(cluster, claimed)).instances;
     const placed = wanted.find((one) => one.group === group);
     const isPossible = placed?.node !== undefined && !isInMaintenance(cluster, placed.node, group);
     return isPossible ? [`no node serves ${key}, although ${placed.node} can`] : [];
   });
-}
-
-/** A group that has failed on the last node that can run it starts there again after a pause. */
-function awaitsNextAttempt(cluster: SimulatedCluster, key: string): boolean {
-  return [...cluster.nodes.values()].some(
-    ({ alive, engine }) =>
-      alive &&
-      engine
-        .view()
-        .groups.some((one) => one.key === key && one.state === "failed" && one.owner === undefined),
-  );
 }
 
 /** Returns every problem of a cluster whose faults have ended. Empty: each group is served where it should be, and all nodes are stable and agree. */
