@@ -159,6 +159,17 @@ describe("starting a group", () => {
     expect(decideGroup(facts({ isOld: true, runningHere: true }), world())).toEqual({ wish: "run" });
   });
 
+  it("renews after a partition only when the reports that were held up on their way have arrived", () => {
+    const peers = [{ ...peer(), currentFromMs: 5200 }];
+    const at = (nowMs: number) => decideGroup(facts({ isOld: true }), world({ peers, nowMs }));
+    expect(at(5000)).toEqual({
+      wish: "stop",
+      waiting: "cluster1 is heard again, and may have taken it over",
+      againAtMs: 5200,
+    });
+    expect(at(5200)).toEqual({ renews: true, wish: "stop" });
+  });
+
   it("does not renew a claim while a peer runs the group", () => {
     const peers = [peer({ run: "started" })];
     expect(decideGroup(facts({ isOld: true }), world({ peers })).renews).toBeUndefined();

@@ -52,7 +52,7 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
       ? { wish: "stop", waiting: blocker }
       : { wish: "run", waiting, comesDown: true };
   }
-  if (mustRenew(group, world)) return { renews: true, wish: "stop" };
+  if (mustRenew(group, world)) return decideRenewal(world);
   return { wish: "run", ...(claim === undefined ? {} : claim) };
 }
 
@@ -77,6 +77,14 @@ function afterFences(claim: NextClaim, group: GroupFacts, world: World): NextCla
  */
 function mustRenew({ isOld, runningHere }: GroupFacts, world: World): boolean {
   return isOld && !runningHere && world.peers.some(isLive);
+}
+
+/** A renewal can beat a takeover of the same epoch. So it waits for the reports that would tell of one; a peer that is isolated has made none. */
+function decideRenewal({ peers, nowMs }: World): Decision {
+  const peer = peers.find((one) => isLive(one) && !isAlone(one) && nowMs < (one.currentFromMs ?? nowMs));
+  if (peer?.currentFromMs === undefined) return { renews: true, wish: "stop" };
+  const waiting = because("unheard", [peer.name], `${peer.name} is heard again, and may have taken it over`);
+  return { wish: "stop", waiting, againAtMs: peer.currentFromMs };
 }
 
 function isolated({ standing }: World): Reason {

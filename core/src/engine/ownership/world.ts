@@ -22,6 +22,8 @@ export interface Peer {
   readonly aloneSinceMs?: number;
   /** It reports that it does not hear this node, which counts from this time on. Undefined: it does not report that. */
   readonly deafFromMs?: number;
+  /** A partition has healed. Until this time its reports may be old ones, which a medium such as TCP has kept. */
+  readonly currentFromMs?: number;
   /** Nodes that it has not heard for so long that they have stopped their groups if they are isolated. */
   readonly misses?: ReadonlySet<string>;
 }
@@ -151,6 +153,7 @@ export function unheardAmong(nodes: readonly NodeView[]): readonly string[] {
 /** The last report of each peer, and since when peers report that they are isolated or do not hear certain nodes. */
 export class PeerReports {
   private readonly last = new Map<string, NodeReport>();
+  private readonly heardSinceMs = new Map<string, number>();
   private readonly aloneSinceMs = new Map<string, number>();
   private readonly deafFromMs = new Map<string, number>();
   /** Peers that could take groups and no longer do: they are leaving. */
@@ -175,6 +178,7 @@ export class PeerReports {
     this.hearUnheard(from, report.unheard ?? [], nowMs);
     this.noteMissed(from, report.unheard ?? [], this.lostFromMs(from, nowMs));
     this.last.set(from, report);
+    if (before === undefined) this.heardSinceMs.set(from, nowMs);
     if (report.ready) this.leaving.delete(from);
     else if (before?.ready === true) this.leaving.add(from);
     if (report.alone !== true) this.aloneSinceMs.delete(from);
@@ -219,6 +223,7 @@ export class PeerReports {
 
   forget(node: string): void {
     this.last.delete(node);
+    this.heardSinceMs.delete(node);
     this.leaving.delete(node);
     this.aloneSinceMs.delete(node);
     this.deafFromMs.delete(node);
@@ -228,6 +233,7 @@ export class PeerReports {
   /** This node was suspended or isolated: earlier reports are out of date. */
   forgetAll(): void {
     this.last.clear();
+    this.heardSinceMs.clear();
     this.leaving.clear();
     this.aloneSinceMs.clear();
     this.deafFromMs.clear();
@@ -258,6 +264,7 @@ export class PeerReports {
       const { name, state } = node;
       const aloneSinceMs = this.aloneSinceMs.get(name);
       const deafFromMs = this.deafFromMs.get(name);
+      const healedAtMs = node.reason === "partition-healed" ? this.heardSinceMs.get(name) : undefined;
       const missed = this.missedFromMs.get(name);
       return {
         name,
@@ -267,6 +274,7 @@ export class PeerReports {
         report: this.last.get(name),
         ...(aloneSinceMs !== undefined && { aloneSinceMs }),
         ...(deafFromMs !== undefined && { deafFromMs }),
+        ...(healedAtMs !== undefined && { currentFromMs: healedAtMs + this.init.keepaliveMs }),
         ...(missed !== undefined && { misses: dueAt(missed, nowMs).names }),
       };
     });
