@@ -84,6 +84,24 @@ describe("a service that runs elsewhere", () => {
     expect(counts).toEqual([1, 0, 0]);
   });
 
+  it.each([
+    ["group.cleaned-up", { group: "web" }, 0],
+    ["group.handover", { group: "web", stage: "preparing" }, 0],
+    ["group.claimed", { group: "web", owner: "master" }, 0],
+    ["group.claimed", { group: "web", owner: "cluster1" }, 1],
+    ["group.cleaned-up", { group: "mail" }, 1],
+  ])("after a refused start and %s with %j has %i obstacles", async (name, fields, count) => {
+    const { context } = daemon({ test: async () => undefined });
+    const source = stoppedServices(context);
+    const refusal = { group: "web", resource: "shop", kind: "not-here", reason: "the disk is full" };
+    for (const entry of [
+      { name: "resource.start-failed", fields: refusal },
+      { name, fields },
+    ])
+      (context.events as RecentEntries).add({ node: "master", ...entry } as unknown as JournalEntry);
+    expect((await source.examine(signal)).obstacles).toHaveLength(count);
+  });
+
   it("is tested again when one of its files appears or a start has failed, and not before", async () => {
     const directory = mkdtempSync(join(tmpdir(), "systole-ready-"));
     onTestFinished(() => rmSync(directory, { recursive: true }));

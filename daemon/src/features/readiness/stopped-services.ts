@@ -58,28 +58,36 @@ export function stoppedServices(context: DaemonContext): Source {
 
 /**
  * Starts that an agent has refused. Such a start is a test that has failed, so it counts as an obstacle for one examination: its failure is then
- * forgotten even if the cause has gone before that. Only once until the resource starts, or a group would move back and forth.
+ * forgotten even if the cause has gone before that. Only once until the resource starts, or a group would move back and forth. After a cleanup, or
+ * when the group is on its way back, the refusal would only undo what an operator has asked for.
  */
 class Refusals {
-  /** By resource. Undefined: it was taken. */
-  private readonly reasons = new Map<unknown, string | undefined>();
+  /** By resource. A refusal without a `reason` counts no more. */
+  private readonly refusals = new Map<unknown, { readonly group: unknown; reason: string | undefined }>();
 
   constructor({ events }: Pick<DaemonContext, "events">) {
     events.listen((entry) => {
       const { name, fields } = typed(entry);
-      if (name === "resource.started") this.reasons.delete(fields.resource);
+      const { group } = fields;
+      if (name === "resource.started") this.refusals.delete(fields.resource);
       if (
         name === "resource.start-failed" &&
         fields.kind === "not-here" &&
-        !this.reasons.has(fields.resource)
+        !this.refusals.has(fields.resource)
       )
-        this.reasons.set(fields.resource, fields.reason ?? "");
+        this.refusals.set(fields.resource, { group, reason: fields.reason ?? "" });
+      const comesBack =
+        (name === "group.handover" && fields.stage === "preparing") ||
+        (name === "group.claimed" && fields.owner === entry.node);
+      if (comesBack || name === "group.cleaned-up")
+        for (const refusal of this.refusals.values()) if (refusal.group === group) refusal.reason = undefined;
     });
   }
 
   take(resource: string): string | undefined {
-    const reason = this.reasons.get(resource);
-    if (reason !== undefined) this.reasons.set(resource, undefined);
+    const refusal = this.refusals.get(resource);
+    const reason = refusal?.reason;
+    if (refusal !== undefined) refusal.reason = undefined;
     return reason;
   }
 }
