@@ -184,12 +184,13 @@ describeInLab("equal files on three nodes", () => {
   it("gives newer files to a node that returns and takes the group back", async () => {
     await lab.inject({ kind: "power-off", node: "alpha" });
     await serves("bravo", 3);
+    // At once: a change just after a takeover is as new as any other.
+    await renew("bravo", 4);
+    await lab.until("the certificate on charlie", () => serialOn("charlie") === 4);
     expect(await diff("bravo", "web")).toMatchObject({
       code: 1,
       groups: [{ unanswered: [{ node: "alpha" }] }],
     });
-    await renew("bravo", 4);
-    await lab.until("the certificate on charlie", () => serialOn("charlie") === 4);
     await lab.inject({ kind: "start", node: "alpha" });
     await serves("alpha", 4);
     expect(THREE.map(serialOn)).toEqual([4, 4, 4]);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { mayRun } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import { logEvent, newEvent } from "@systole/core/events";
+import { logEvent, newEvent, typed } from "@systole/core/events";
 import { NodeProcesses } from "@systole/core/node";
 import { posixSpawn } from "../../kit/posix-spawn.js";
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
@@ -67,7 +67,10 @@ class SyncTask implements DaemonTask {
   private readonly found = new Map<string, readonly Alert[]>();
   private readonly comparedAtMs = new Map<string, number>();
   private readonly timers = new Map<string, NodeJS.Timeout>();
+  /** By group, between two scans: begins the next one. */
+  private readonly nextScans = new Map<string, () => void>();
   private readonly scanner = new Scanner();
+  private readonly endListening: () => void;
 
   constructor(private readonly context: DaemonContext) {
     this.programs = new ServicePrograms(
@@ -77,6 +80,12 @@ class SyncTask implements DaemonTask {
       context.model,
     );
     context.handle.problemSources.add(() => this.alerts());
+    // Changes that the first scan after a takeover finds count as made on a standby, so that scan must not wait.
+    this.endListening = context.events.listen((entry) => {
+      const { name, fields } = typed(entry);
+      if (name === "group.served" && fields.nodes?.includes(entry.node))
+        this.nextScans.get(fields.group ?? "")?.();
+    });
     this.reconfigured();
   }
 
@@ -95,6 +104,7 @@ class SyncTask implements DaemonTask {
 
   async stop(): Promise<void> {
     this.stopping.abort();
+    this.endListening();
     for (const timer of this.timers.values()) clearTimeout(timer);
     await Promise.allSettled([...this.groups.values()].map(async (sync) => (await sync).files.idle()));
   }
@@ -135,7 +145,13 @@ class SyncTask implements DaemonTask {
       logEvent(this.context.log, newEvent("sync.failed", { group, reason: errorText(error) }));
       this.scheduleScan(group, RETRY_MS);
     };
-    this.timers.set(group, setTimeout(() => void look().catch(failed), pauseMs).unref());
+    const begin = (): void => {
+      clearTimeout(this.timers.get(group));
+      this.nextScans.delete(group);
+      look().catch(failed);
+    };
+    this.nextScans.set(group, begin);
+    this.timers.set(group, setTimeout(begin, pauseMs).unref());
   }
 
   private async differences(group: string, sync: GroupSync): Promise<readonly Alert[]> {
