@@ -82,8 +82,6 @@ interface Act {
   readonly run: (sites: ThreeSites) => Promise<void>;
   /** The site that must serve at the end. `nobody`: neither site can find out whether the other one serves. */
   readonly endsAt: SiteName | "one of them" | "nobody";
-  /** The next site starts the shop before the former one stops it. */
-  readonly isPlanned?: true;
 }
 
 const ACTS: readonly Act[] = [
@@ -103,7 +101,7 @@ const ACTS: readonly Act[] = [
     },
     endsAt: "west",
   },
-  { title: "stop west", run: (sites) => sites.stopDaemon("west"), endsAt: "east", isPlanned: true },
+  { title: "stop west", run: (sites) => sites.stopDaemon("west"), endsAt: "east" },
   {
     title: "start west again",
     run: async (sites) => {
@@ -163,7 +161,7 @@ async function runAct(
       ),
   });
   const mostAtOnce = recorder.mostAtOnce(sinceMs);
-  const isRight = mostAtOnce <= 1 || act.isPlanned === true;
+  const isRight = mostAtOnce <= 1;
   const verdict = isRight ? "ok" : "FAILED";
   print(
     `${row(act.title, `${recorder.longestGapMs(sinceMs)} ms`, answering, String(mostAtOnce))}  ${verdict}`,

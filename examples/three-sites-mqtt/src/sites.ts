@@ -132,11 +132,14 @@ export class ThreeSites {
     await this.cloud.must(["ip", "address", "add", `${SITES[name].gateway}/24`, "dev", linkTo(name)]);
   }
 
-  /** The sites on which nginx listens. Read from the kernel, so that isolated sites are included. */
+  /** The sites that run the whole group; nginx alone may be a warm standby. Read from outside, so that isolated sites are included. */
   serving(): readonly SiteName[] {
     return SITE_NAMES.filter((name) => {
       const sockets = readFileSync(`/proc/${String(this.hosts[name].pid)}/net/tcp`, "latin1");
-      return /:0050 [0-9A-F]{8}:0000 0A/.test(sockets);
+      return (
+        /:0050 [0-9A-F]{8}:0000 0A/.test(sockets) &&
+        existsSync(this.views[name].outside(`/run/record.${SHOP}`))
+      );
     });
   }
 
