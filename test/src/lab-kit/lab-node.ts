@@ -18,6 +18,8 @@ export class LabNode {
   environment: Readonly<Record<string, string>> = {};
   private daemon: ChildProcess | undefined;
   private clockOffsetMs = 0;
+  /** The daemon that the test has begun to kill. */
+  private killed: ChildProcess | undefined;
 
   constructor(
     readonly name: string,
@@ -134,7 +136,8 @@ export class LabNode {
     // heartbeat can restart itself as another process, so it has ended only when no process is left. One look may miss both the process
     // that just ended and the one that starts meanwhile.
     const isGone = (): boolean => this.daemonProcesses().length === 0;
-    return this.daemon !== undefined && hasEnded(this.daemon) && isGone() && isGone();
+    const { daemon, killed } = this;
+    return daemon !== undefined && daemon !== killed && hasEnded(daemon) && isGone() && isGone();
   }
 
   /** Replaces files of the node. */
@@ -168,6 +171,7 @@ export class LabNode {
   }
 
   private async kill(find: () => readonly HostProcess[]): Promise<void> {
+    this.killed = this.daemon;
     // Repeated, because a process can start another one before it is killed.
     const isOver = (): boolean => {
       const found = find();
