@@ -12,7 +12,8 @@ export default class {
     if (module.state() === "failed") {
       const suites = [module, ...module.children.allSuites()];
       const [error] = failed?.result().errors ?? suites.flatMap((suite) => suite.errors());
-      recordFile(module, "red", `${failed?.fullName ?? "outside its tests"}: ${error?.message}`);
+      const where = failed?.fullName ?? "outside its tests";
+      recordFile(module, "red", `${where}: ${error?.message}\n${error?.diff ?? ""}`);
     } else if (skipped === undefined && module.state() === "passed") recordFile(module, "green");
     else recordFile(module, "skipped", skipped?.fullName);
   }
@@ -38,6 +39,6 @@ function recordFile(module, state, detail) {
     tree: process.env.SYSTOLE_VERIFY_TREE,
     state,
     seconds,
-    detail: detail?.slice(0, 4000),
+    detail: detail?.slice(0, 30_000),
   });
 }

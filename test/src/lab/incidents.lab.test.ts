@@ -54,11 +54,9 @@ describeInLab("incidents", () => {
     await untilTold(lab, /^charlie: Outage: alpha is not heard \(and 1 more\); 60 groups are not served/);
     await Promise.all(TWO.map((name) => lab.inject({ kind: "start", node: name })));
     await untilTold(lab, /Resolved/);
-    expect(toldIn(lab).map(({ name }) => name)).toEqual([
-      "incident.opened",
-      "incident.updated",
-      "incident.closed",
-    ]);
+    expect(toldIn(lab).map(({ name, fields }) => `${name}: ${fields.text}`)).toEqual(
+      ["opened", "updated", "closed"].map((kind) => expect.stringMatching(`^incident.${kind}: `)),
+    );
     expect(new Set(toldIn(lab).map(({ fields }) => fields.incident)).size).toBe(1);
     for (const { fields } of toldIn(lab)) expect(fields.text.length).toBeLessThan(2000);
   });
