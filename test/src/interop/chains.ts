@@ -100,7 +100,12 @@ const BY_WIRE: Readonly<Record<`${Medium} ${Signature}`, Chain>> = {
       plugCable("cluster1", "master"),
     ],
   },
-  "mcast crc": { name: "frozen", acts: [START_ONE_BY_ONE, freezeActive("master")] },
+  "mcast crc": {
+    name: "frozen",
+    acts: [START_ONE_BY_ONE, freezeActive("master")],
+    // ipfail may offer groups to the frozen node. That agrees when it wakes, after heartbeat has cancelled the offer.
+    allowed: [/Ignored standby message 'other'/],
+  },
   "mcast md5": {
     name: "ipfail",
     acts: [
