@@ -182,16 +182,20 @@ export function unrest(cluster: SimulatedCluster): readonly string[] {
   const { placement } = cluster.plan;
   const misplaced =
     placement === undefined ? wronglyServed(cluster) : misplacedGroups(cluster, placement, claimed);
-  const warm = cluster.plan.groups.flatMap((group) => (group.warm === true ? group.resources : []));
-  const standsBy = (resource: string): boolean =>
-    warm.some(({ name, isAddress }) => name === resource && isAddress !== true) &&
-    nodes.filter(({ idle }) => idle.has(resource)).length === 1;
-  const idle = nodes.flatMap(({ name, idle }) =>
-    [...idle]
-      .filter((one) => !standsBy(one))
-      .map((one) => `${one} runs on ${name} without serving its group`),
+  return [...misplaced, ...leftIdle(cluster), ...disagreements(cluster, claimed), ...unstable(cluster)];
+}
+
+/** Returns resources that run without serving their group, except for one warm standby, and for those that maintenance leaves alone. */
+function leftIdle(cluster: SimulatedCluster): readonly string[] {
+  return cluster.plan.groups.flatMap(({ key, resources, warm }) =>
+    resources.flatMap(({ name, isAddress }) => {
+      const nodes = cluster.names.filter(
+        (node) => cluster.node(node).idle.has(name) && !isInMaintenance(cluster, node, key),
+      );
+      const standsBy = warm === true && isAddress !== true && nodes.length === 1;
+      return standsBy ? [] : nodes.map((node) => `${name} runs on ${node} without serving its group`);
+    }),
   );
-  return [...misplaced, ...idle, ...disagreements(cluster, claimed), ...unstable(cluster)];
 }
 
 /** Returns groups of which not all resources run on one and the same node. */

@@ -1,6 +1,6 @@
 // The next node runs the services that may run twice before it is needed, and the last one stops them after it has let the group go.
 import type { GroupSpec, PlacementConstraint, RecordChange } from "@systole/core/ports";
-import { befall } from "@systole/sim";
+import { befall, unrest } from "@systole/sim";
 import { describe, expect, it } from "vitest";
 import { configured } from "./placed/placed-cluster.js";
 import { DEAD_MS, SimulatedCluster } from "./simulated-cluster.js";
@@ -136,6 +136,16 @@ describe.each([
     cluster.ask("bravo", { kind: "stop" });
     cluster.run(4000);
     expect([cluster.node("bravo").idle.size, warm()]).toEqual([0, ["charlie"]]);
+  });
+
+  it("a node in maintenance keeps its warm service, and one node stands by when that has ended", () => {
+    const { cluster, warm, record } = started(isPlaced, { warm: true });
+    record({ kind: "mode", node: "bravo", mode: "maintenance" });
+    expect([warm(), unrest(cluster)]).toEqual([["bravo", "charlie"], []]);
+    record({ kind: "mode", node: "bravo", mode: "online" });
+    expect([warm(), unrest(cluster)]).toEqual([["bravo"], []]);
+    cluster.node("charlie").idle.add("nginx");
+    expect(unrest(cluster)).toContain("nginx runs on charlie without serving its group");
   });
 
   it("a takeover does not wait for the stop of the service on a node whose address has no link", () => {
