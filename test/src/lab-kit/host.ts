@@ -216,6 +216,8 @@ export interface HostProcess {
   /** As the test sees it: usable with process.kill. */
   readonly pid: number;
   readonly parentPid: number;
+  /** In clock ticks since the machine has started. */
+  readonly startedAtTicks: number;
   /** The kernel's state letter: R, S, D, Z, T ... */
   readonly state: string;
   /** Program name, at most 15 characters. */
@@ -254,6 +256,7 @@ export function processesIn(namespace: string): HostProcess[] {
   return processesWhere((pid) => pidNamespace(pid) === namespace);
 }
 
+/** The oldest first: a process that was just forked looks like its parent, and may have a lower pid. */
 function processesWhere(accept: (pid: number) => boolean): HostProcess[] {
   const found: HostProcess[] = [];
   for (const name of readdirSync("/proc")) {
@@ -262,17 +265,19 @@ function processesWhere(accept: (pid: number) => boolean): HostProcess[] {
     const one = readProcess(pid);
     if (one !== undefined) found.push(one);
   }
-  return found;
+  return found.toSorted((a, b) => a.startedAtTicks - b.startedAtTicks || a.pid - b.pid);
 }
 
 function readProcess(pid: number): HostProcess | undefined {
   try {
     const stat = readFileSync(`/proc/${String(pid)}/stat`, "utf8");
     const nameEnd = stat.lastIndexOf(")");
-    const [state = "?", parent = "0"] = stat.slice(nameEnd + 2).split(" ");
+    const fields = stat.slice(nameEnd + 2).split(" ");
+    const [state = "?", parent = "0"] = fields;
     return {
       pid,
       parentPid: Number(parent),
+      startedAtTicks: Number(fields[19]),
       state,
       program: stat.slice(stat.indexOf("(") + 1, nameEnd),
       commandLine: readFileSync(`/proc/${String(pid)}/cmdline`, "utf8")
