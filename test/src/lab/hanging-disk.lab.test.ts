@@ -43,9 +43,12 @@ async function withFrozenAlpha(): Promise<{
     node.remove(LOG);
   }
   await host.must(["sh", "-ec", MOUNT]);
+  const writtenAt = () => host.must(["stat", "-c", "%y", "/etc/ha.d/quorum.agreed"]);
+  const before = await writtenAt();
   await lab.start();
   await lab.until("all groups to run", () => lab.nodes.every((one) => runningOn(one) === GROUPS / 2));
-  // A new daemon writes the agreed configuration after its groups have started. A reload waits for that.
+  // A new daemon writes the agreed configuration after its groups have started. Once that has begun, a reload waits for its end.
+  await lab.until("alpha to write its files", async () => (await writtenAt()) !== before);
   await lab.systole("alpha", "reload");
   const keeper = spawn("sh", ["-c", FREEZE, `/proc/${String(host.pid)}/root${DISK}`], { detached: true });
   const ended = once(keeper, "exit");
