@@ -78,13 +78,15 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
   it("learn of a cut, through stateful firewalls, from a daemon that was restarted", async () => {
     await lab.until("one owner", () => lab.holdersOf(WEB).length === 1);
     const fault: LabFault = { kind: "isolate", node: owner() };
-    for (const host of [lab.client, ...lab.nodes.map((node) => node.host)]) await nft(host, STATEFUL);
+    const hosts = [lab.client, ...lab.nodes.map((node) => node.host)];
+    for (const host of hosts) await nft(host, STATEFUL);
     await connect([WEB, WEB6]);
     for (const name of others(fault.node)) await lab.systole(name, "restart-daemon");
     await pause(2 * LISTED_WITHIN_MS);
     await lab.inject(fault);
     await expect.poll(ended).toEqual([COUNT, COUNT]);
-    await nft(lab.client, "delete table inet f");
+    // The former owner still tracks the lost connections. Its firewall would drop the answer of a later client that happens to use one of their ports.
+    for (const host of hosts) await nft(host, "delete table inet f");
     await lab.end(fault);
     await healthy();
   });
