@@ -198,7 +198,10 @@ describeInLab("the whole cluster from any node", () => {
     ])
       expect(found).toContainEqual(expect.objectContaining(finding));
     lab.node("bravo").write([{ path: NGINX_CONF, text: nginxConf() }]);
-    expect(JSON.stringify(await findingsOf(lab.node("alpha")))).not.toMatch(/nginx|clocks-differ/);
+    // The daemon of bravo may have found the fault too, and reports it until its next check.
+    await expect
+      .poll(async () => JSON.stringify(await findingsOf(lab.node("alpha"))), PATIENCE)
+      .not.toMatch(/nginx|clocks-differ/);
   });
 
   it("writes a report of all nodes without secrets", async () => {
