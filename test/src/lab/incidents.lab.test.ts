@@ -48,7 +48,8 @@ describeInLab("incidents", () => {
     );
     const lab = await started(context, { names: THREE, groups: groups.join("\n") });
     // On a busy machine, the edit that adds these groups waits for its `apply` so long that it is an incident of its own.
-    await lab.until("no incident to be open", () => toldIn(lab).at(-1)?.name !== "incident.opened");
+    const count = (kind: string) => toldIn(lab).filter(({ name }) => name === `incident.${kind}`).length;
+    await lab.until("no incident to be open", () => count("opened") === count("closed"));
     const earlier = toldIn(lab).length;
 
     await lab.inject({ kind: "power-off", node: "alpha" });
