@@ -199,9 +199,9 @@ describeInLab("the whole cluster from any node", () => {
       expect(found).toContainEqual(expect.objectContaining(finding));
     lab.node("bravo").write([{ path: NGINX_CONF, text: nginxConf() }]);
     // The daemon of bravo may have found the fault too, and reports it until its next check.
-    await expect
-      .poll(async () => JSON.stringify(await findingsOf(lab.node("alpha"))), PATIENCE)
-      .not.toMatch(/nginx|clocks-differ/);
+    const findings = async () => JSON.stringify(await findingsOf(lab.node("alpha")));
+    await expect.poll(findings, PATIENCE).not.toContain("cannot-serve");
+    expect(await findings()).not.toMatch(/nginx|clocks-differ/);
   });
 
   it("writes a report of all nodes without secrets", async () => {
