@@ -34,6 +34,8 @@ plugins: [{ use: quorum-majority }]
 quorum: [majority]
 ${GROUPS}`;
 const SYNC = "sync: { web: { paths: [/etc/nginx, /var/www/html], exclude: [local.conf], copy: manual } }\n";
+/** For a copy of 300 files on a busy machine. Each file is flushed to the disk. */
+const COPY_MS = 120_000;
 
 let lab: Lab;
 const read = (name: string, path: string): string => lab.node(name).read(path);
@@ -213,7 +215,7 @@ describeInLab("equal files on three nodes", () => {
   it("undoes a copy that a power failure has interrupted, and then repeats it", async () => {
     await shell("alpha", "cd /var/www; mkdir new; seq 300 | split -l1 - new/; mv new html");
     await waitFor("the copy to begin", () => lab.node("bravo").has("/var/www/html/new"), {
-      timeoutMs: 120_000,
+      timeoutMs: COPY_MS,
       everyMs: 2,
     });
     await lab.inject({ kind: "power-off", node: "bravo" });
@@ -221,6 +223,7 @@ describeInLab("equal files on three nodes", () => {
     await lab.until(
       "the second copy",
       () => logOf("bravo").split("sync.undone")[1]?.includes("sync.received") === true,
+      COPY_MS,
     );
     const list = "ls -AR /var/www/html | sha256sum";
     expect(await shell("bravo", list)).toBe(await shell("alpha", list));
