@@ -82,8 +82,9 @@ describeInterop("nodes that joined by themselves, when the daemon is replaced", 
     await lab.systole("cluster1", "node", "weight", "fourth", "44");
     expect(await allKnow(lab, ["master", "cluster1", "fourth"])).toHaveLength(3);
     const cluster1 = lab.node("cluster1");
-    await waitFor("the files", () => cluster1.read(HOSTCACHE).includes("fourth\t"), { timeoutMs: 5000 });
-    expect(cluster1.read(HOSTCACHE)).toMatch(/^fourth\t[0-9a-f-]{36}\t44\t$/m);
+    await expect
+      .poll(() => cluster1.read(HOSTCACHE), { timeout: 5000 })
+      .toMatch(/^fourth\t[0-9a-f-]{36}\t44\t$/m);
     expect(cluster1.read(HOSTCACHE)).not.toContain("third");
     expect(cluster1.read(DELHOSTCACHE)).toMatch(/^third\t/m);
   });
