@@ -39,14 +39,9 @@ describeInLab("a thousand addresses", () => {
         await lab.untilAnswers("bravo");
         for (const name of ["alpha", "bravo"] as const)
           await lab.node(name).host.must(["nft", "flush", "ruleset"]);
-        await waitFor(
-          "both to restore their rules",
-          () => lab.hosts.logs(Infinity).match(/rules-restored/gu)?.length === 2,
-          {
-            timeoutMs: 30_000,
-            describe: () => lab.hosts.logs(),
-          },
-        );
+        // The log does not always tell: the end of a drain also writes the tables again.
+        for (const name of ["alpha", "bravo"] as const)
+          await expect.poll(() => rules(name), { timeout: 20_000 }).toSatisfy(hasBothCopies);
         await pause(1000);
       });
       expect(traffic).toMatchObject({ lost: 0, connections: 100, cut: 0 });
@@ -110,6 +105,13 @@ describeInLab("a thousand addresses", () => {
     expect(lab.hosts.logs(Infinity)).not.toMatch(/to=dead|given-up|forfeited/u);
   });
 });
+
+/** Whether `nft list tables` shows owned tables, and beside each the copy that a reload deletes. */
+function hasBothCopies(listing: string): boolean {
+  const tables = listing.split("\n");
+  const owned = tables.filter((table) => table.endsWith("_owned"));
+  return owned.length > 0 && owned.every((table) => tables.includes(table.replace("_owned", "")));
+}
 
 /** How many addresses `alpha` still has when `bravo` has its first. */
 async function leftAtTakeover(lab: ManyAddresses): Promise<number> {
