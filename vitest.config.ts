@@ -46,12 +46,20 @@ export default defineConfig({
         name: "unit",
         exclude: ["**/*.{sim,lab,machine}.test.ts"],
         execArgv: [...COMPUTING, ...SHORT],
+        setupFiles: ["test/src/seeded-properties.ts"],
         maxConcurrency: 40,
       }),
       // Node.js loads the built packages itself, because vitest's loader slows down each call from one module to another.
       kind(
         ".sim.test.ts",
-        { name: "simulated", execArgv: COMPUTING, server: { deps: { external: [/\/dist\//] } } },
+        // These tests have a low priority beside labs.
+        {
+          name: "simulated",
+          execArgv: COMPUTING,
+          testTimeout: 900_000,
+          hookTimeout: 900_000,
+          server: { deps: { external: [/\/dist\//] } },
+        },
         ["node"],
       ),
       kind(".lab.test.ts", {

@@ -112,10 +112,10 @@ async function live(seed: number): Promise<number> {
 }
 
 it("never has two holders, whatever is late, lost, restarted or deleted", async () => {
-  const lives = Number(process.env["BUCKET_LIVES"] ?? 50);
+  const [first = 1, last = first] = (process.env["SYSTOLE_SEEDS"] ?? "1-50").split("-").map(Number);
   let changes = 0;
-  for (let seed = 1; seed <= lives; seed += 1) changes += await live(seed * 7919);
-  expect(changes).toBeGreaterThan(5 * lives);
+  for (let seed = first; seed <= last; seed += 1) changes += await live(seed * 7919);
+  expect(changes).toBeGreaterThan(5 * (last - first + 1));
 }, 3_600_000);
 
 it("grants a free lease at the first look, and writes nothing while it is free", async () => {

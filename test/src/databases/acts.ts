@@ -1,8 +1,10 @@
 // The four acts of a database lab. Each ends when the client writes again and every copy that has power follows the primary.
+import { Dice } from "../lab-kit/dice.js";
 import { sendSignal } from "../lab-kit/host.js";
 import { monotonicMs, pause, waitFor } from "../lab-kit/wait.js";
 import { type DatabaseRun, serving, lostRows, powered, boot, isWriting } from "./database-lab.js";
 import type { Machine } from "./database.js";
+import { SEED } from "../seeds.js";
 
 export interface Outcome {
   readonly act: string;
@@ -14,6 +16,7 @@ export interface Outcome {
   readonly lostWrongly: number;
 }
 
+const dice = new Dice(SEED, "acts");
 const PATIENCE_MS = 120_000;
 /** Longer than two monitors, by which the agents rate the copies. */
 const REST_MS = 7000;
@@ -112,7 +115,7 @@ async function settled(run: DatabaseRun): Promise<void> {
     return (await run.database.followers(primary)) === powered(run).length - 1 && run.manager.isIdle(primary);
   };
   await until(run, "all copies to follow the primary", isSettled);
-  await pause(REST_MS + Math.random() * MONITOR_MS);
+  await pause(REST_MS + dice.number(MONITOR_MS));
   await until(run, "all copies to keep following the primary", isSettled);
 }
 

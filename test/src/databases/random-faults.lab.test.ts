@@ -1,15 +1,15 @@
 // Random faults under concurrent writers. No acknowledged row may be lost, and the cluster must become whole again without an operator.
-// DATABASE_MINUTES sets the length of each run, and DATABASE_SEED repeats the choices of one.
+// A seed divides all kinds of rounds between the clusters.
 import { expect, it, onTestFinished } from "vitest";
-import { Dice, seedOfRun } from "../lab-kit/dice.js";
+import { Dice } from "../lab-kit/dice.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { THREE, TWO } from "../lab-kit/machine-files.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { ask } from "./database.js";
 import { DISK, NativeLab } from "./native-lab.js";
 import { type Fault, faultDuringRewind, OTHERS, SURVIVABLE } from "./random-faults.js";
+import { SEED } from "../seeds.js";
 
-const RUN_MS = Number(process.env["DATABASE_MINUTES"] ?? 3) * 60_000;
 const FAULTS = { ...SURVIVABLE, ...OTHERS };
 
 const CLUSTERS = (["debian", "conda-forge"] as const).flatMap((build) => [
@@ -18,9 +18,8 @@ const CLUSTERS = (["debian", "conda-forge"] as const).flatMap((build) => [
 ]);
 
 describeInLab("PostgreSQL under random faults", () => {
-  it.each(CLUSTERS)("loses no row on $name", { timeout: RUN_MS + 600_000 }, async (cluster) => {
-    const seed = seedOfRun("DATABASE_SEED");
-    const dice = new Dice(seed, cluster.name);
+  it.each(CLUSTERS)("loses no row on $name", { timeout: 1_200_000 }, async (cluster) => {
+    const dice = new Dice(SEED, cluster.name);
     const native = await NativeLab.open(cluster);
     const { lab } = native;
     onTestFinished(() => lab.close());
@@ -57,23 +56,22 @@ describeInLab("PostgreSQL under random faults", () => {
     ];
 
     let count = 0;
-    for (const untilMs = monotonicMs() + RUN_MS; monotonicMs() < untilMs;)
-      for (const round of dice.shuffled(rounds)) {
-        const sinceMs = monotonicMs();
-        if (sinceMs > untilMs) break;
-        const faults = await round();
-        const what = `seed ${seed}, round ${(count += 1)}: ${faults.map((one) => one.what).join(", then ")}`;
-        console.log(what);
-        // A command that ends a move needs the others to be mended first.
-        for (const { mend } of faults.toReversed()) await mend();
-        await native.whole();
-        await native.writesAgain();
-        expect(await native.until("the rows", () => native.lostRows().catch(() => undefined))).toEqual([]);
-        console.log(
-          `  longest wait ${Math.round(native.longestGapMs(sinceMs))} ms, whole after ${Math.round(monotonicMs() - sinceMs)} ms`,
-        );
-        for (const machine of lab.nodes) await ask(machine, `rm -rf ${DISK}/*.kept-* ${DISK}/*/*.kept-*`);
-      }
+    const isOwn = (_: unknown, index: number) => CLUSTERS[index % CLUSTERS.length] === cluster;
+    for (const round of new Dice(SEED, "rounds").shuffled(rounds).filter(isOwn)) {
+      const sinceMs = monotonicMs();
+      const faults = await round();
+      const what = `round ${(count += 1)}: ${faults.map((one) => one.what).join(", then ")}`;
+      console.log(what);
+      // A command that ends a move needs the others to be mended first.
+      for (const { mend } of faults.toReversed()) await mend();
+      await native.whole();
+      await native.writesAgain();
+      expect(await native.until("the rows", () => native.lostRows().catch(() => undefined))).toEqual([]);
+      console.log(
+        `  longest wait ${Math.round(native.longestGapMs(sinceMs))} ms, whole after ${Math.round(monotonicMs() - sinceMs)} ms`,
+      );
+      for (const machine of lab.nodes) await ask(machine, `rm -rf ${DISK}/*.kept-* ${DISK}/*/*.kept-*`);
+    }
     const times = (event: string) =>
       lab.nodes.flatMap((one) => one.logTail(1e6).match(new RegExp(` ${event} `, "g")) ?? []).length;
     console.log(

@@ -1,8 +1,9 @@
-// Tries the whole corpus and some new inputs on every fuzz target. An error message contains the seed and the input, to repeat the failure.
+// Tries the whole corpus and some random inputs on every fuzz target.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { targetsWithCorpus, keptInputs } from "./corpus.js";
 import { TARGETS } from "./targets.js";
 import { Fuzzer, type ScratchDirectory, useScratchDirectory, tryInput } from "./fuzzer.js";
+import { SEED } from "../seeds.js";
 
 let scratch: ScratchDirectory;
 beforeAll(() => {
@@ -10,13 +11,12 @@ beforeAll(() => {
 });
 afterAll(() => scratch.remove());
 
-const SEED = Number(process.env["FUZZ_SEED"] ?? Math.floor(Math.random() * 2 ** 32));
-/** New inputs for each target. */
+/** Random inputs for each target. */
 const NEW_INPUTS = { fast: 200, slow: 20 } as const;
 /** Longer than for `npm run fuzz`, because other tests run at the same time. */
 const SLOW_MS = 8000;
 
-describe(`fuzz, FUZZ_SEED=${String(SEED)}`, () => {
+describe("fuzz", () => {
   it.each(TARGETS)("$name: $promise", async (target) => {
     for (const [index, { bytes, note }] of keptInputs(target.name).entries()) {
       const outcome = await tryInput(target, bytes, SLOW_MS);
@@ -28,7 +28,7 @@ describe(`fuzz, FUZZ_SEED=${String(SEED)}`, () => {
       const finding = await fuzzer.step();
       if (finding === undefined) continue;
       const input = JSON.stringify(Buffer.from(finding.bytes).toString("latin1"));
-      throw new Error(`FUZZ_SEED=${String(SEED)}, input ${input}`, { cause: finding.error });
+      throw new Error(`input ${input}`, { cause: finding.error });
     }
     // Valid and damaged inputs must have different results, or the target tests nothing.
     expect(fuzzer.outcomes.length).toBeGreaterThan(1);

@@ -1,17 +1,17 @@
-// A few cells of the table of planned changes, others in each run. SYSTOLE_CELLS_SEED repeats a choice.
+// Two planned changes that are not in the table; the seed chooses them.
 import { describe } from "vitest";
-import { Dice, seedOfRun } from "../lab-kit/dice.js";
+import { Dice } from "../lab-kit/dice.js";
 import { declareCells } from "../lab/changes/declare-cells.js";
-import { cellName, table } from "../lab/changes/table.js";
+import { allCells, cellName, table } from "../lab/changes/table.js";
+import { SEED } from "../seeds.js";
 
 const CELLS = 2;
 
-const seed = seedOfRun("SYSTOLE_CELLS_SEED");
+const inTable = new Set(table().map(cellName));
 // update.lab.test.ts has an update in every run.
-const all = table().filter(({ act }) => act !== "update");
-const drawn = new Dice(seed, "planned changes").shuffled(all).slice(0, CELLS);
-process.stdout.write(`SYSTOLE_CELLS_SEED=${seed}: ${drawn.map(cellName).join(", ")}\n`);
+const others = allCells().filter((cell) => cell.act !== "update" && !inTable.has(cellName(cell)));
+const drawn = new Dice(SEED, "planned changes").shuffled(others).slice(0, CELLS);
 
 describe.concurrent("planned changes", () => {
-  declareCells(all.filter((cell) => drawn.includes(cell)));
+  declareCells(others.filter((cell) => drawn.includes(cell)));
 });

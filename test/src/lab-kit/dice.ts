@@ -1,4 +1,4 @@
-// Random choices that can be repeated: all come from one seed, which is printed and can be set.
+// Random choices that can be repeated: all come from one seed.
 import { SeededRandom } from "@systole/core/engine";
 
 export class Dice {
@@ -31,12 +31,4 @@ export class Dice {
   isHead(): boolean {
     return this.number(2) === 1;
   }
-}
-
-/** The seed in this environment variable, or else a random one. */
-export function seedOfRun(variable = "SYSTOLE_CTS_SEED"): number {
-  const given = process.env[variable];
-  const seed = given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given);
-  if (!Number.isSafeInteger(seed) || seed < 0) throw new Error(`${variable}=${given}: a number from 0 on`);
-  return seed;
 }

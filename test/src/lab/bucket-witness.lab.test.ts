@@ -11,6 +11,7 @@ import { Lab } from "../lab-kit/lab.js";
 import { TWO, WEB, YAML_FILE } from "../lab-kit/machine-files.js";
 import { confirmedFact, PATIENTLY, untilConsensus, writeFact } from "../lab-kit/record-commands.js";
 import { pause } from "../lab-kit/wait.js";
+import { SEED } from "../seeds.js";
 
 const LONG = { timeout: 300_000 };
 const VOTERS = [...TWO, `witness s3://votes/prod at ${GATEWAY}:8443`];
@@ -21,13 +22,15 @@ const CA = "/etc/ha.d/given-ca.pem";
 const CANDIDATES = `
 import { setTimeout as pause } from "node:timers/promises";
 import { lead } from "${new URL("../../../witness/dist/index.js", import.meta.url).href}";
+let state = ${SEED};
+const random = () => (state = (state * 48271) % 2147483647) / 2147483647;
 const direct = fetch;
-const delay = () => pause(Math.random() < 0.05 ? Math.random() * 3000 : 0);
+const delay = () => pause(random() < 0.05 ? random() * 3000 : 0);
 globalThis.fetch = async (url, init) => {
   await delay();
   const answer = await direct(url, { ...init, signal: null });
   await delay();
-  if (Math.random() < 0.05) throw new Error("lost");
+  if (random() < 0.05) throw new Error("lost");
   return answer;
 };
 const witness = { url: "s3://votes/jobs?endpoint=${ENDPOINT}", key: "${KEYS.write}" };
@@ -36,7 +39,7 @@ let [running, most] = [0, 0];
 async function work(signal, epoch) {
   if (epochs.push(epoch) === 40) ended.abort();
   most = Math.max(most, ++running);
-  await pause(Math.random() * 1000, undefined, { signal }).finally(() => running--);
+  await pause(random() * 1000, undefined, { signal }).finally(() => running--);
 }
 await Promise.all([1, 2, 3, 4].map(async () => {
   while (!ended.signal.aborted) await lead("mailer", { witness, leaseMs: 2000, signal: ended.signal, warn() {} }, work);

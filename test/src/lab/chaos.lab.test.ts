@@ -1,32 +1,31 @@
 // Random faults and operators' commands on a cluster of `init` and `join`. chaos/checks.ts lists what must hold.
-// SYSTOLE_CHAOS_SEED=N repeats the rounds; SYSTOLE_CHAOS_MINUTES=60 sets how long the test runs; SYSTOLE_CHAOS_NODES=5 takes up to five nodes.
+// SYSTOLE_CHAOS_NODES=5 takes up to five nodes.
 import { it, onTestFinished, expect } from "vitest";
-import { seedOfRun, Dice } from "../lab-kit/dice.js";
+import { Dice } from "../lab-kit/dice.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
-import { monotonicMs } from "../lab-kit/wait.js";
 import { openChaosLab } from "./chaos/cluster.js";
 import { ChaosRounds } from "./chaos/round.js";
+import { seeds } from "../seeds.js";
 
-const MINUTES = Number(process.env.SYSTOLE_CHAOS_MINUTES ?? "3");
+const ROUNDS = 4;
 
 describeInLab("a cluster under random faults and commands", () => {
-  it(
-    "keeps what it has confirmed, runs no group twice, and serves once the faults end",
-    { timeout: (MINUTES + 15) * 60_000 },
-    async () => {
-      const seed = seedOfRun("SYSTOLE_CHAOS_SEED");
+  it.each(seeds([1]))(
+    "seed %i: keeps what it has confirmed, runs no group twice, and serves once the faults end",
+    { timeout: 1_200_000 },
+    async (seed) => {
       const lab = await openChaosLab(Number(process.env.SYSTOLE_CHAOS_NODES ?? "3"));
       onTestFinished(() => lab.close());
       const rounds = new ChaosRounds(lab);
-      for (let round = 1, untilMs = monotonicMs() + MINUTES * 60_000; monotonicMs() < untilMs; round += 1) {
+      for (let round = 1; round <= ROUNDS; round += 1) {
         const violations = await rounds
           .play(new Dice(seed, `round ${round}`))
           .catch((error: unknown) => [String(error)]);
         const logs = violations.length > 0 ? [lab.logs(150)] : [];
         process.stdout.write(
-          [`SYSTOLE_CHAOS_SEED=${seed}, round ${round}`, ...rounds.story.splice(0), ...logs, ""].join("\n"),
+          [`seed ${seed}, round ${round}`, ...rounds.story.splice(0), ...logs, ""].join("\n"),
         );
-        expect(violations, `SYSTOLE_CHAOS_SEED=${seed}`).toEqual([]);
+        expect(violations).toEqual([]);
       }
     },
   );

@@ -2,8 +2,9 @@
 import { befall, clusterOf, type Fault, lifeOfSeed, Random, type SimulatedCluster } from "@systole/sim";
 import { expect, it } from "vitest";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
-const SEEDS = Array.from({ length: Number(process.env.SYSTOLE_SIM_SEEDS ?? 6) }, (_, at) => at + 1);
+const SEEDS = seeds(firstSeeds(6));
 const DISTURBANCES = 10;
 /** Long enough for one good check. */
 const REST_MS = 11_000;

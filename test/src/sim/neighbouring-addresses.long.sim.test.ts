@@ -3,9 +3,10 @@ import type { GroupMember } from "@systole/core/ports";
 import { lifeOfSeed, live } from "@systole/sim";
 import { describe, expect, it } from "vitest";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
-/** Lives of each kind; SYSTOLE_SIM_SEEDS changes the number. */
-const SEEDS = Array.from({ length: Number(process.env.SYSTOLE_SIM_SEEDS ?? 2) }, (_, index) => index + 1);
+/** Lives of each kind. */
+const SEEDS = seeds(firstSeeds(2));
 
 function withNeighbours(member: GroupMember): readonly GroupMember[] {
   if (member.isAddress !== true) return [member];

@@ -3,8 +3,9 @@ import { describe, expect, it } from "vitest";
 import type { GroupSpec } from "@systole/core/ports";
 import { random } from "./random-faults.js";
 import { SimulatedCluster } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
-const SEEDS = Number(process.env.SYSTOLE_SIM_SEEDS ?? 8);
+const SEEDS = seeds(firstSeeds(8));
 const CHANGES = 15;
 const NODES = ["alpha", "bravo", "charlie"];
 const FORMER = " (as it was)";
@@ -130,12 +131,9 @@ class Life {
 }
 
 describe("while groups change", () => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
-    "seed %i: no resource runs twice",
-    (seed) => {
-      const life = new Life(seed);
-      for (let count = 0; count < CHANGES; count += 1) life.change();
-      expect(life.settle()).toEqual([]);
-    },
-  );
+  it.each(SEEDS)("seed %i: no resource runs twice", (seed) => {
+    const life = new Life(seed);
+    for (let count = 0; count < CHANGES; count += 1) life.change();
+    expect(life.settle()).toEqual([]);
+  });
 });

@@ -2,10 +2,11 @@
 import { describe, expect, it } from "vitest";
 import { causeRandomFault, GROUPS, random } from "./random-faults.js";
 import { SimulatedCluster, type SimOptions } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
 const MISHAPS = 25;
-/** Lives for each kind of cluster; SYSTOLE_SIM_SEEDS changes the number. */
-const SEEDS = Number(process.env.SYSTOLE_SIM_SEEDS ?? 12);
+/** Lives for each kind of cluster. */
+const SEEDS = seeds(firstSeeds(12));
 /** How long the cluster may take to settle without faults: a failed start is repeated after 30 s. */
 const PEACE_MS = 50_000;
 /** Two nodes may have a resource only for this long after they hear each other again. */
@@ -77,10 +78,7 @@ describe.each<readonly [string, SimOptions]>([
   ["three nodes", { nodes: ["master", "cluster1", "cluster2"] }],
   ["a ping node and ipfail", { ipfail: true, pingNodes: ["gateway"] }],
 ])("after random faults, with %s", (_name, options) => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
-    "seed %i: every group is served exactly once",
-    (seed) => {
-      expect(live(seed, options)).toEqual([]);
-    },
-  );
+  it.each(SEEDS)("seed %i: every group is served exactly once", (seed) => {
+    expect(live(seed, options)).toEqual([]);
+  });
 });

@@ -5,6 +5,7 @@ import type { GroupSpec } from "@systole/core/ports";
 import type { SwitchBehaviour } from "@systole/sim";
 import { random } from "./random-faults.js";
 import { SimulatedCluster, type SimOptions } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
 const GROUPS: readonly GroupSpec[] = [
   { key: "one", home: "master", resources: [{ name: "one", agent: "ipaddr" }] },
@@ -12,8 +13,8 @@ const GROUPS: readonly GroupSpec[] = [
 ];
 const RULES = { delayMs: {}, priorityDelayMs: 800, retryMs: 500, longestRetryMs: 4000, attempts: 0 };
 const MISHAPS = 30;
-/** Lives for each kind of cluster; SYSTOLE_SIM_SEEDS changes the number. */
-const SEEDS = Number(process.env.SYSTOLE_SIM_SEEDS ?? 12);
+/** Lives for each kind of cluster. */
+const SEEDS = seeds(firstSeeds(12));
 const PEACE_MS = 50_000;
 const SWITCHES: readonly SwitchBehaviour[] = ["works", "works", "fails", "hangs", "late", "caught"];
 
@@ -86,10 +87,7 @@ describe.each<readonly [string, SimOptions]>([
   ["two nodes, auto_failback off", { failback: "off" }],
   ["three nodes", { nodes: ["master", "cluster1", "cluster2"] }],
 ])("power switches with every fault that can be noticed, %s", (_name, options) => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
-    "seed %i: no resource runs twice, and in the end each runs once",
-    (seed) => {
-      expect(live(seed, options)).toEqual([]);
-    },
-  );
+  it.each(SEEDS)("seed %i: no resource runs twice, and in the end each runs once", (seed) => {
+    expect(live(seed, options)).toEqual([]);
+  });
 });

@@ -2,9 +2,10 @@
 import { describe, expect, it } from "vitest";
 import { random } from "./random-faults.js";
 import { bootServing, DEAD_MS, KEEPALIVE_MS, type SimOptions } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
-/** Lives for each kind of cluster; SYSTOLE_SIM_SEEDS changes the number. */
-const SEEDS = Number(process.env.SYSTOLE_SIM_SEEDS ?? 12);
+/** Lives for each kind of cluster. */
+const SEEDS = seeds(firstSeeds(12));
 const MISHAPS = 40;
 /** How long two nodes may serve once one hears the other: until the next status message, two keepalives for the answer, and the stops. */
 const HALF_HEALED_MS = 3 * KEEPALIVE_MS + 40;
@@ -40,7 +41,7 @@ describe.each<readonly [string, SimOptions]>([
   ["auto_failback on", { failback: "on" }],
   ["auto_failback off", { failback: "off" }],
 ])("random cuts in one direction, %s", (_name, options) => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
+  it.each(SEEDS)(
     "seed %i: two nodes serve only while neither hears the other, and for a moment after",
     (seed) => {
       expect(live(seed, options)).toEqual([]);

@@ -4,14 +4,15 @@ import { describe, expect, it } from "vitest";
 import type { GroupSpec, QuorumAnswer, QuorumQuestion } from "@systole/core/ports";
 import { random } from "./random-faults.js";
 import { SimulatedCluster, type SimOptions } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
 const GROUPS: readonly GroupSpec[] = [
   { key: "one", home: "master", resources: [{ name: "one", agent: "ipaddr" }] },
   { key: "two", home: "cluster1", resources: [{ name: "two", agent: "ipaddr" }] },
 ];
 const MISHAPS = 25;
-/** Lives for each kind of cluster; SYSTOLE_SIM_SEEDS changes the number. */
-const SEEDS = Number(process.env.SYSTOLE_SIM_SEEDS ?? 12);
+/** Lives for each kind of cluster. */
+const SEEDS = seeds(firstSeeds(12));
 const PEACE_MS = 10_000;
 /**
  * How long two nodes may serve: the time in which a node that continues after a standstill stops its resources, 10 ms for each operation.
@@ -104,10 +105,7 @@ describe.each<readonly [string, () => SimOptions]>([
   ],
   ["a witness", () => ({ isolation: "release", quorum: witness() })],
 ])("after random isolations, with %s", (_name, options) => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
-    "seed %i: no group is served twice",
-    (seed) => {
-      expect(live(seed, options())).toEqual([]);
-    },
-  );
+  it.each(SEEDS)("seed %i: no group is served twice", (seed) => {
+    expect(live(seed, options())).toEqual([]);
+  });
 });

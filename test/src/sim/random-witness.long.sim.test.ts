@@ -5,6 +5,7 @@ import type { GroupSpec } from "@systole/core/ports";
 import type { SimulatedWitness } from "@systole/sim";
 import { random } from "./random-faults.js";
 import { DEAD_MS, newWitness, SimulatedCluster, TTL_MS, type SimOptions } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
 const RESOURCES = ["one", "two"];
 const GROUPS: readonly GroupSpec[] = [
@@ -13,8 +14,8 @@ const GROUPS: readonly GroupSpec[] = [
 ];
 const ROUNDS = 6;
 const MISHAPS = 5;
-/** Lives for each kind of cluster; SYSTOLE_SIM_SEEDS changes the number. */
-const SEEDS = Number(process.env.SYSTOLE_SIM_SEEDS ?? 12);
+/** Lives for each kind of cluster. */
+const SEEDS = seeds(firstSeeds(12));
 /** Long enough for the wait after lost records, the end of a lease, and the death of a node. */
 const QUIET_MS = 2 * TTL_MS + 4 * DEAD_MS;
 /**
@@ -120,10 +121,7 @@ describe.each<readonly [string, SimOptions]>([
   ["auto_failback on", {}],
   ["auto_failback off", { failback: "off" }],
 ])("a witness, after random cuts, %s", (_name, options) => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
-    "seed %i: never two nodes serve, and one does if it may",
-    (seed) => {
-      expect(live(seed, options)).toEqual([]);
-    },
-  );
+  it.each(SEEDS)("seed %i: never two nodes serve, and one does if it may", (seed) => {
+    expect(live(seed, options)).toEqual([]);
+  });
 });

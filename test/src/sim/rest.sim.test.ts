@@ -3,19 +3,14 @@ import { lifeOfSeed, live } from "@systole/sim";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { Rest } from "../../../core/dist/engine/rest.js";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
-
-/** Further lives of each kind. */
-const COUNT = Number(process.env.SYSTOLE_SIM_SEEDS ?? 0);
-const seeds = (...first: number[]): number[] => [
-  ...new Set([...first, ...Array.from({ length: COUNT }, (_, at) => at + 1)]),
-];
+import { seeds } from "../seeds.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
 describe.each([
-  [undefined, seeds(1)],
+  [undefined, seeds([1])],
   // In these, isolation changes without an event, and failures expire, during a rest.
-  ["placed", seeds(21, 44)],
+  ["placed", seeds([21, 44])],
 ] as const)("lives of kind %s", (kind, all) => {
   it.each(all)("seed %i: is the same without rest", (seed) => {
     const begin = vi.spyOn(Rest.prototype, "begin");

@@ -4,10 +4,11 @@ import { gzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import { causeRandomFault, GROUPS, random } from "./random-faults.js";
 import { ResumedEngine, type SimOptions, SimulatedCluster } from "./simulated-cluster.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
 const MISHAPS = 10;
-/** Lives for each kind of cluster; SYSTOLE_SIM_SEEDS changes the number. */
-const SEEDS = Number(process.env.SYSTOLE_SIM_SEEDS ?? 2);
+/** Lives for each kind of cluster. */
+const SEEDS = seeds(firstSeeds(2));
 
 /** Everything that can be observed in a life, in order. */
 function transcript(seed: number, options: SimOptions): readonly string[] {
@@ -43,7 +44,7 @@ describe.each<readonly [string, SimOptions]>([
     },
   ],
 ])("engines restored after every step, with %s", (_name, options) => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))("seed %i: behave the same", (seed) => {
+  it.each(SEEDS)("seed %i: behave the same", (seed) => {
     const stayed = transcript(seed, options);
     expect(stayed.length).toBeGreaterThan(30);
     expect(transcript(seed, { ...options, resumed: true })).toEqual(stayed);

@@ -27,7 +27,7 @@ it("the same seed gives the same fingerprint, also in another thread, and no oth
   expect(LIVES.map(fingerprintOf)).toEqual(first);
   expect(new Set(first).size).toBe(LIVES.length);
   expect(await inThread(LIVES)).toEqual(first);
-}, 120_000);
+});
 
 it("any difference gives another fingerprint", () => {
   const init = lifeOfSeed(7, AUTHENTICATOR);

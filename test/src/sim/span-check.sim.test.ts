@@ -3,6 +3,7 @@ import { lifeOfSeed, live } from "@systole/sim";
 import { expect, it } from "vitest";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
 import { withSpanCheck } from "./span-check.js";
+import { firstSeeds, seeds } from "../seeds.js";
 
 const KNOWABLE = new Set([
   "power-off",
@@ -15,16 +16,13 @@ const KNOWABLE = new Set([
   "crash",
   "cleanup",
 ]);
-const SEEDS = Number(process.env["SYSTOLE_SIM_SEEDS"] ?? 3);
+const SEEDS = seeds(firstSeeds(3));
 
-it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))(
-  "the history agrees with the simulator's measurement, seed %i",
-  (seed) => {
-    const life = lifeOfSeed(seed, AUTHENTICATOR, "init");
-    const schedule = life.schedule.filter(({ fault }) => KNOWABLE.has(fault.kind));
-    expect(live(withSpanCheck({ ...life, schedule })).complaints).toEqual([]);
-  },
-);
+it.each(SEEDS)("the history agrees with the simulator's measurement, seed %i", (seed) => {
+  const life = lifeOfSeed(seed, AUTHENTICATOR, "init");
+  const schedule = life.schedule.filter(({ fault }) => KNOWABLE.has(fault.kind));
+  expect(live(withSpanCheck({ ...life, schedule })).complaints).toEqual([]);
+});
 
 it("the history has the gap of a lost node, also if a second one is lost before it can notice", () => {
   const schedule = [

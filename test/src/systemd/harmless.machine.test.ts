@@ -1,29 +1,27 @@
 // Rounds of harmless disturbances. While the service and its node are healthy, no client loses a request and no node is fenced.
-// SYSTOLE_CHAOS_SEED=N repeats the rounds; SYSTOLE_CHAOS_MINUTES=15 sets how long each cluster is disturbed.
 import { expect, it, onTestFinished } from "vitest";
 import type { StatusDocument } from "../lab-kit/daemon-status.js";
-import { Dice, seedOfRun } from "../lab-kit/dice.js";
+import { Dice } from "../lab-kit/dice.js";
 import type { JournalEntry } from "../lab-kit/explained.js";
-import { monotonicMs, pause } from "../lab-kit/wait.js";
-import { makePackage } from "../lab/linux-package.js";
+import { pause } from "../lab-kit/wait.js";
 import { formCluster, type HarmlessCluster, RAN_MEANWHILE } from "./harmless/cluster.js";
 import { DISTURBANCES, type Scene } from "./harmless/disturbances.js";
 import { Site } from "./site.js";
+import { SEED } from "../seeds.js";
 
-const MINUTES = Number(process.env.SYSTOLE_CHAOS_MINUTES ?? "2");
+const ROUNDS = 4;
 const AT_ONCE = 3;
 /** Of an event's name and resource. */
 const HARM = /^(fence\.|resource\.(failed|stop-failed) (?!flawed))/;
 const SETTLE = "for _ in $(seq 200); do systole status --check && exit; sleep 1; done; systole status; false";
 
-it.each([2, 3] as const)("%i nodes go on serving", { timeout: (MINUTES + 20) * 60_000 }, async (count) => {
-  const seed = seedOfRun("SYSTOLE_CHAOS_SEED");
+it.each([2, 3] as const)("%i nodes go on serving", { timeout: 1_500_000 }, async (count) => {
   const site = await Site.open();
   onTestFinished(() => site.close());
-  const cluster = await formCluster(site, makePackage("deb"), count);
-  for (let round = 1, untilMs = monotonicMs() + MINUTES * 60_000; monotonicMs() < untilMs; round += 1) {
-    process.stdout.write(`SYSTOLE_CHAOS_SEED=${seed}, ${count} nodes, round ${round}\n`);
-    expect(await play(cluster, new Dice(seed, `round ${round} of ${count}`))).toEqual([]);
+  const cluster = await formCluster(site, count);
+  for (let round = 1; round <= ROUNDS; round += 1) {
+    process.stdout.write(`${count} nodes, round ${round}\n`);
+    expect(await play(cluster, new Dice(SEED, `round ${round} of ${count}`))).toEqual([]);
   }
 });
 

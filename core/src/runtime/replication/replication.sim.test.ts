@@ -1,8 +1,8 @@
-// No acknowledged write of a replicated resource is lost, under any timing. `REPLICATION_SEEDS=FIRST-LAST` chooses other lives.
+// No acknowledged write of a replicated resource is lost, under any timing. `SYSTOLE_SEEDS=FIRST-LAST` chooses other lives.
 import { expect, it } from "vitest";
 import { live } from "./testkit/life.js";
 
-const [first = 0, last = first] = (process.env["REPLICATION_SEEDS"] ?? "0-23").split("-").map(Number);
+const [first = 0, last = first] = (process.env["SYSTOLE_SEEDS"] ?? "0-23").split("-").map(Number);
 
 it.each(Array.from({ length: last - first + 1 }, (_, index) => first + index))(
   "loses nothing, and recovers, in life %i",

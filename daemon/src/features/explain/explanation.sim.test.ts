@@ -143,7 +143,7 @@ it("with placement rules, the explanation of each group shows the failures and g
   expect(told(journals, ["charlie"], { name: "db" })).toMatch(
     /charlie records for the whole cluster: db is to run on delta[^]*charlie gives db to delta: an operator/,
   );
-}, 60_000);
+});
 
 it("the explanation of a promotable group gives the reason why a copy was promoted", () => {
   const model = fiveNodeModel();
@@ -169,7 +169,7 @@ it("the explanation of a promotable group gives the reason why a copy was promot
   expect(told(journals, ["bravo"], { name: "metrics" })).toMatch(
     /^metrics is promoted on bravo, started on charlie; not on alpha\n[^]*declares alpha dead[^]*has metrics promoted on bravo: alpha was lost[^]*bravo has promoted exporter/,
   );
-}, 60_000);
+});
 
 it("there is no explanation for a name that is in no journal", () => {
   const journals = booted(ALONE);

@@ -1,11 +1,12 @@
 // Declares CTS classes as tests: all run on one cluster in their order, with audits after each.
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { Dice, seedOfRun } from "../../lab-kit/dice.js";
+import { Dice } from "../../lab-kit/dice.js";
 import { describeInLab } from "../../lab-kit/in-lab.js";
 import { monotonicMs, pause } from "../../lab-kit/wait.js";
 import { Exerciser, problemsOf, type Kind, openCtsLab } from "./cluster.js";
 import { NAMES, type Name } from "./three-nodes.js";
+import { SEED } from "../../seeds.js";
 
 const LOG = "/var/log/daemon.log";
 const LINE = /^\d{4}-\d\d-\d\dT[\d:.]+Z (debug|info|warn|error) \S/;
@@ -125,12 +126,10 @@ class Audits {
 
 export function declareClasses(title: string, kind: Kind, classes: readonly DoneClass[]): void {
   describeInLab(title, () => {
-    const seed = seedOfRun();
     let cluster: Exerciser;
     let audits: Audits;
 
     beforeAll(async () => {
-      process.stdout.write(`CTS: ${title}, SYSTOLE_CTS_SEED=${String(seed)}\n`);
       cluster = new Exerciser(await openCtsLab(kind), kind.fenced);
       await cluster.restore();
       audits = new Audits(cluster);
@@ -141,7 +140,7 @@ export function declareClasses(title: string, kind: Kind, classes: readonly Done
         const print = (figure: string): void => void process.stdout.write(`CTS: ${name}: ${figure}\n`);
         const sinceMs = monotonicMs();
         try {
-          await perform({ cluster, dice: new Dice(seed, name), tell: print });
+          await perform({ cluster, dice: new Dice(SEED, name), tell: print });
         } finally {
           await cluster.restore();
         }

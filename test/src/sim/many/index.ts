@@ -1,5 +1,4 @@
 // `npm run sim`: runs many simulated lives on all cores, shrinks and prints those that fail, and compares the others with recorded ones.
-import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
@@ -13,10 +12,10 @@ import { withSpanCheck } from "../span-check.js";
 import type { Asked, LifeKind, LivedSeed } from "./lived-seed.js";
 import { compareLives, type LivedDecisions, recordLives } from "./recorded-lives.js";
 
-const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--fresh N] [--init | --mixed | --placed | --watchdog | --agreement] [--coverage [--json FILE]] [--record]
+const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--threads N] [--init | --mixed | --placed | --watchdog | --agreement] [--coverage [--json FILE]] [--record]
   --seeds N    number of simulated lives (default 1000)
   --from SEED  seed of the first life; each further life has the next number (default 1)
-  --fresh N    run N more lives with random new seeds, which are printed
+  --threads N  number of lives at a time (default: one for each core)
   --init       simulate clusters as systole init and systole join make them
   --mixed      simulate clusters of one node with Systole and one with heartbeat
   --placed     simulate clusters with placement rules
@@ -33,7 +32,7 @@ const MOST_SHRUNK = 3;
 
 interface Wanted {
   readonly seeds: readonly number[];
-  readonly fresh: readonly number[];
+  readonly threads: number;
   readonly coverage: boolean;
   /** The file for the branches. */
   readonly json: string | undefined;
@@ -48,7 +47,7 @@ function wanted(args: readonly string[]): Wanted {
     options: {
       seeds: { type: "string" },
       from: { type: "string" },
-      fresh: { type: "string" },
+      threads: { type: "string" },
       coverage: { type: "boolean" },
       json: { type: "string" },
       record: { type: "boolean" },
@@ -64,11 +63,7 @@ function wanted(args: readonly string[]): Wanted {
     { length: wholeNumber("seeds", values.seeds ?? "1000") },
     (_, index) => from + index,
   );
-  const first = randomInt(1_000_000, 2_000_000_000);
-  const fresh = Array.from(
-    { length: wholeNumber("fresh", values.fresh ?? "0") },
-    (_, index) => first + index,
-  );
+  const threads = Math.max(1, wholeNumber("threads", values.threads ?? String(availableParallelism())));
   const { coverage = false, json, record = false } = values;
   const [kind, other] = (["init", "mixed", "placed", "watchdog", "agreement"] as const).filter(
     (one) => values[one] === true,
@@ -76,7 +71,7 @@ function wanted(args: readonly string[]): Wanted {
   if (other !== undefined)
     throw new Error(`--${kind} and --${other} are two kinds of lives: write one of them`);
   if (json !== undefined && !coverage) throw new Error("--json FILE is for --coverage");
-  return { seeds, fresh, kind, coverage, json, record };
+  return { seeds, threads, kind, coverage, json, record };
 }
 
 function wholeNumber(option: string, text: string): number {
@@ -89,7 +84,7 @@ function wholeNumber(option: string, text: string): number {
 async function liveAll(
   seeds: readonly number[],
   tally: Tally,
-  { kind, coverage }: Wanted,
+  { kind, coverage, threads }: Wanted,
 ): Promise<readonly (readonly ScriptCoverage[])[]> {
   const file = coverage ? "counted-worker.js" : "worker.js";
   const left = seeds[Symbol.iterator]();
@@ -103,7 +98,7 @@ async function liveAll(
     }
   };
   // All threads share the array's iterator. A thread that fails ends it for all, and the run ends anyway.
-  return Promise.all(Array.from({ length: availableParallelism() }, work));
+  return Promise.all(Array.from({ length: threads }, work));
 }
 
 function answered<Answer>(worker: Worker, asked: Asked | "counts"): Promise<Answer> {
@@ -220,27 +215,23 @@ function list(counts: ReadonlyMap<string, number>): string {
 
 async function main(): Promise<number> {
   const asked = wanted(process.argv.slice(2));
-  const { seeds, fresh, kind, coverage } = asked;
-  const [first, last] = [fresh[0], fresh.at(-1)];
-  if (first !== undefined)
-    say(
-      `fresh seeds: ${first} to ${last} (again: npm run sim -- --from ${first} --seeds ${fresh.length}${kind === undefined ? "" : ` --${kind}`})`,
-    );
+  const { seeds, kind, coverage } = asked;
   const tally = new Tally();
   const begunMs = performance.now();
-  const all = [...seeds, ...fresh];
   const progress = setInterval(
-    () => say(`  … ${tally.lives} of ${all.length} lives, ${tally.whoFailed()}`),
+    () => say(`  … ${tally.lives} of ${seeds.length} lives, ${tally.whoFailed()}`),
     PROGRESS_MS,
   );
   process.once("SIGINT", () => {
     for (const line of tally.report(performance.now() - begunMs)) say(line);
     process.exit(130);
   });
-  const threads = await liveAll(all, tally, asked).finally(() => clearInterval(progress));
+  const threads = await liveAll(seeds, tally, asked).finally(() => clearInterval(progress));
   for (const line of tally.report(performance.now() - begunMs)) say(line);
   for (const failure of tally.failures.slice(0, MOST_SHRUNK)) explain(failure, kind);
   say(tally.whoFailed());
+  for (const { seed } of tally.failures)
+    say(`repeat: npm run sim -- --seeds 1 --from ${seed}${kind === undefined ? "" : ` --${kind}`}`);
   if (asked.record) recordLives(tally.decisions, kind);
   const isChanged = goOtherWays(tally, kind);
   if (coverage) await cover(threads, asked.json);

@@ -8,9 +8,9 @@ const MOST_SEEDS = 300;
 let firstCaught: FirstCaught;
 beforeAll(async () => {
   firstCaught = await brokenLives(MUTATIONS);
-}, 60_000);
+});
 
-it.each(MUTATIONS)("the simulator notices an engine that $what", { timeout: 300_000 }, (mutation) => {
+it.each(MUTATIONS)("the simulator notices an engine that $what", (mutation) => {
   const caught = firstCaught(mutation, MOST_SEEDS);
   expect(caught, `no life of ${MOST_SEEDS} has a complaint about ${mutation.check}`).toBeDefined();
   process.stdout.write(

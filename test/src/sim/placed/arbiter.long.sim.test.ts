@@ -3,6 +3,7 @@ import { SeededRandom } from "@systole/core/engine";
 import { expect, it } from "vitest";
 import { DEAD_MS, type SimOptions, type SimulatedCluster } from "../simulated-cluster.js";
 import { booted, configured } from "./placed-cluster.js";
+import { firstSeeds, seeds } from "../../seeds.js";
 
 const MACHINES = ["alpha", "bravo"];
 const NODES = [...MACHINES, "arbiter"];
@@ -73,26 +74,21 @@ it("a node that does not get the arbiter's answers does not keep the other from 
   expect(cluster.holders("web")).toEqual(["bravo"]);
 });
 
-const SEEDS = 20;
-
-it.for(Array.from({ length: SEEDS }, (_, index) => index + 1))(
-  "random cuts and restarts, seed %i",
-  (seed) => {
-    const [cluster, random] = [trio({ seed }), new SeededRandom(seed)];
-    const any = (names = NODES): string => names[Math.floor(random.next() * names.length)] ?? "";
-    const faults = [
-      () => cluster.cut(any(), any()),
-      () => cluster.cuts.add(`${any()}>${any()}`),
-      () => cluster.heal(),
-      () => cluster.move(any(MACHINES), "web", any(MACHINES)),
-      (name = any()) => (cluster.kill(name, true), cluster.start(name)),
-    ];
-    for (let step = 0; step < 12; step += 1) {
-      faults[Math.floor(random.next() * faults.length)]?.();
-      runSafely(cluster, random.next() * 2 * DEAD_MS);
-    }
-    cluster.heal();
-    runSafely(cluster, 4 * DEAD_MS);
-    expect([cluster.holders("web").length, cluster.stable()]).toEqual([1, true]);
-  },
-);
+it.for(seeds(firstSeeds(20)))("random cuts and restarts, seed %i", (seed) => {
+  const [cluster, random] = [trio({ seed }), new SeededRandom(seed)];
+  const any = (names = NODES): string => names[Math.floor(random.next() * names.length)] ?? "";
+  const faults = [
+    () => cluster.cut(any(), any()),
+    () => cluster.cuts.add(`${any()}>${any()}`),
+    () => cluster.heal(),
+    () => cluster.move(any(MACHINES), "web", any(MACHINES)),
+    (name = any()) => (cluster.kill(name, true), cluster.start(name)),
+  ];
+  for (let step = 0; step < 12; step += 1) {
+    faults[Math.floor(random.next() * faults.length)]?.();
+    runSafely(cluster, random.next() * 2 * DEAD_MS);
+  }
+  cluster.heal();
+  runSafely(cluster, 4 * DEAD_MS);
+  expect([cluster.holders("web").length, cluster.stable()]).toEqual([1, true]);
+});

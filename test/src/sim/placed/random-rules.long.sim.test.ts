@@ -9,6 +9,7 @@ import {
 import { expect, it } from "vitest";
 import type { SimulatedCluster } from "../simulated-cluster.js";
 import { configured, placed } from "./placed-cluster.js";
+import { firstSeeds, seeds } from "../../seeds.js";
 
 const NODES = ["alpha", "bravo", "charlie"];
 const GROUPS = [
@@ -20,7 +21,7 @@ const GROUPS = [
   { name: "web" },
 ];
 const PROMOTABLE = ["disk", "db"];
-const SEEDS = Array.from({ length: 40 }, (_, index) => 100 + index);
+const SEEDS = seeds(firstSeeds(40).map((seed) => 99 + seed));
 
 type Pick = <Item>(items: readonly Item[]) => Item;
 
