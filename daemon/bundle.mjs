@@ -10,6 +10,8 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const OUT = "dist/bundle";
 /** Lists the files of the bundle, relative to the checkout. It is written last, so it exists only for a complete bundle. */
 const LIST = join(root, "daemon", OUT, "files.json");
+/** Says which modules each file contains, so that `npm run verify` knows the sources of the files that a test has loaded. */
+const MODULES = join(root, "daemon", OUT, "modules.json");
 /** Packages that are not bundled, because they contain native code, or because they are large and seldom needed. */
 const EXTERNAL = [/^koffi$/, /^serialport$/, /^mqtt$/, /^@aws-sdk\//, /^@clack\//];
 
@@ -129,9 +131,22 @@ function escaped(unit) {
   return `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }
 
+/** Notes in `contents` the modules of each file and the imports of each module. */
+const noteContents = (contents) => ({
+  name: "note-contents",
+  generateBundle(_options, files) {
+    const paths = (ids) => ids.filter((id) => id?.startsWith(root)).map((id) => relative(root, id));
+    for (const { fileName, facadeModuleId, moduleIds } of Object.values(files))
+      contents.files[fileName] = paths([facadeModuleId, ...moduleIds]);
+    for (const id of this.getModuleIds())
+      contents.imports[relative(root, id)] = paths(this.getModuleInfo(id).importedIds);
+  },
+});
+
 /** `inOrder`: wraps each module, so that files may import each other. The start then takes 10 % longer. */
 async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
   const { rolldown } = await import("rolldown");
+  const contents = { files: {}, imports: {} };
   const bundle = await rolldown({
     input: { [name]: join(root, entry) },
     external: EXTERNAL,
@@ -142,6 +157,7 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
       ...(name === "run" ? [importThroughLoader, withoutCommands] : [linkDaemon]),
       keepModuleUrls(layout),
       escapeNonAscii,
+      noteContents(contents),
     ],
   });
   const ending = form === "cjs" ? "cjs" : "js";
@@ -156,7 +172,7 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
     codeSplitting: { groups },
   });
   await bundle.close();
-  return output;
+  return { chunks: output, contents };
 }
 
 /** Returns the file, relative to the directory of the layout. */
@@ -178,16 +194,16 @@ function hasImportCycle(chunks) {
   return left.size > 0;
 }
 
-/** Writes the bundle and returns its files, relative to the directory of the layout. */
+/** Writes the bundle. Returns its files, relative to the directory of the layout, and the contents of each program. */
 export async function writeBundle(layout) {
-  const files = [];
+  const programs = [];
   for (const program of PROGRAMS) {
-    let chunks = await write(program, layout, false);
-    if (hasImportCycle(chunks)) chunks = await write(program, layout, true);
-    files.push(...chunks.map(({ fileName }) => fileName));
+    const { chunks, contents } = await write(program, layout, false);
+    programs.push(hasImportCycle(chunks) ? (await write(program, layout, true)).contents : contents);
   }
+  const files = programs.flatMap((contents) => Object.keys(contents.files));
   for (const one of FUNCTIONS) files.push(await writeFunction(one, layout));
-  return files;
+  return { files, programs };
 }
 
 const writtenMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
@@ -201,7 +217,7 @@ function isUpToDate() {
 async function bundleCheckout() {
   const before = existsSync(LIST) ? JSON.parse(readFileSync(LIST, "utf8")) : [];
   rmSync(LIST, { force: true });
-  const files = await writeBundle(CHECKOUT);
+  const { files, programs } = await writeBundle(CHECKOUT);
   // The previous bundle stays, because a running daemon may still load files of it.
   const needed = new Set([...files, ...before]);
   for (const name of packages) {
@@ -209,6 +225,7 @@ async function bundleCheckout() {
     const there = existsSync(directory) ? readdirSync(directory).map((file) => join(name, OUT, file)) : [];
     for (const file of there) if (!needed.has(file)) rmSync(join(root, file));
   }
+  writeFileSync(MODULES, JSON.stringify(programs));
   writeFileSync(LIST, `${JSON.stringify(files, undefined, 1)}\n`);
 }
 

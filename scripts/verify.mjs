@@ -1,95 +1,171 @@
-// `npm run verify`: runs every test that is not yet green on this tree, and prints the state of all.
+// `npm run verify`: runs every job whose last result is not green or no longer holds, and prints the state of all.
+import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { itemsOf, PARTS, vitestCommand } from "./tests/parts.mjs";
-import { currentTree, record, resultsFor } from "./tests/results.mjs";
-import { root, run } from "./tests/run.mjs";
+import { parseArgs } from "node:util";
+import { BUILD, JOBS, OTHER_LINE } from "./tests/parts.mjs";
+import { currentRuntime, currentTree, logOf, Results } from "./tests/results.mjs";
+import { runJob } from "./tests/run-job.mjs";
+import { runJobs, saveTimes } from "./tests/run-jobs.mjs";
+import { root, step } from "./tests/run.mjs";
+import { Snapshot } from "./tests/snapshot.mjs";
 
-/** @import { Part } from "./tests/parts.mjs" */
+/** @import { Job } from "./tests/parts.mjs" */
 
-const USAGE = `Usage: npm run verify -- [--status] [--unproven] [PART ...]
-  --status    run nothing
-  --unproven  also leave out the tests whose last run was green on another tree
-Parts: ${PARTS.map(({ name }) => name).join(", ")}. The exit code is 0 if the parts are green on this tree.`;
+const PARTS = [...new Set(JOBS.map(({ part }) => part))];
+const FLAGS = ["status", "unproven", "times", "save-times", "help"];
+const USAGE = `Usage: npm run verify -- [OPTION ...] [PART or part of a job's name ...]
+  --status      run nothing; say which jobs would run, and why
+  --unproven    also leave out the jobs whose last run was green, although their inputs have changed
+  --times       run nothing; print the slowest jobs and tests
+  --save-times  run nothing; write the measured times to scripts/tests/times.txt, by which jobs are scheduled
+Parts: ${PARTS.join(", ")}; gate is all that npm test runs.
+The exit code is 0 if all chosen jobs are green on these files.`;
+const NAMED_JOBS = 8;
+const SLOWEST = 10;
 
-/** @type {(part: Part, trustsOtherTrees: boolean) => Promise<void>} */
-async function verify(part, trustsOtherTrees) {
-  const tree = currentTree();
-  const results = resultsFor(tree, part);
-  const isGreen = (result) => result?.state === "green" && (trustsOtherTrees || result.tree === tree);
-  const items = itemsOf(part).filter((item) => !isGreen(results.get(item)));
-  if (items.length === 0) return;
-  console.log(`\n════ ${part.name}: ${items.length} of ${itemsOf(part).length} to run`);
-  if (!(await run(part.needs)).ok)
-    return console.error(`${part.name} was not run, because this failed: ${part.needs}`);
-  if (part.optional !== undefined) await run(part.optional);
-  if (part.commands === undefined) {
-    const options = ["--reporter=default", "--reporter=./scripts/tests/reporter.mjs"];
-    await run(vitestCommand(part, items, options), { env: { SYSTOLE_VERIFY_TREE: tree } });
-    return;
-  }
-  for (const item of items) {
-    const { ok, seconds } = await run(item);
-    record({ item, tree, state: ok ? "green" : "red", seconds });
-  }
+/** @type {() => Results} */
+function currentResults() {
+  const args = ["scripts/node-runtime.mjs", OTHER_LINE, "--installed"];
+  const otherNode = execFileSync(process.execPath, args, { encoding: "utf8" }).trim();
+  return new Results(currentTree(), currentRuntime(otherNode));
 }
 
 /**
- * Prints the state of the parts, and returns whether they are green.
- * @type {(parts: readonly Part[]) => boolean}
+ * Returns the jobs that must run, each with the reason.
+ * @type {(jobs: readonly Job[], results: Results, trustsGreen?: boolean) => ReadonlyMap<Job, string>}
  */
-function printStatus(parts) {
-  const tree = currentTree();
-  const all = [];
-  const row = (name, cells, last) =>
-    console.log(
-      `${name.padEnd(10)}${cells.map((cell) => `${cell}`.padStart(9)).join("")}  ${last}`.trimEnd(),
-    );
-  const count = (some, wanted) => some.filter(({ state }) => state === wanted).length;
-  console.log(`Test files and commands on tree ${tree.slice(0, 8)}:`);
-  row("PART", ["GREEN", "RED", "NOT RUN"], "LAST RUN ON ANOTHER TREE");
-  for (const part of parts) {
-    const items = itemsOf(part);
-    const results = resultsFor(tree, part);
-    all.push(...items.map((item) => results.get(item)));
-    const known = items.flatMap((item) => results.get(item) ?? []);
-    const [here, elsewhere] = [true, false].map((isHere) =>
-      known.filter((one) => (one.tree === tree) === isHere),
-    );
-    const [green, red] = [count(here, "green"), count(here, "red")];
-    const earlier = [...new Set(elsewhere.map(({ state }) => state))]
-      .toSorted()
-      .map((state) => `${count(elsewhere, state)} ${state}`);
-    row(part.name, [green, red, items.length - green - red], earlier.join(", "));
-  }
-  for (const { item, state, detail, tree: ranOn } of all.filter(
-    (one) => one !== undefined && one.state !== "green",
-  )) {
-    console.log(`${state}${ranOn === tree ? "" : " on another tree"}: ${item}`);
-    if (detail !== undefined) console.log(`    ${detail.split("\n")[0].slice(0, 200)}`);
-  }
-  return all.every((one) => one?.state === "green" && one.tree === tree);
+function dueJobs(jobs, results, trustsGreen = false) {
+  const reasonOf = (job) => {
+    const state = results.last(job)?.state ?? "green";
+    if (state !== "green") return state === "red" ? "it has failed" : "it has skipped a test";
+    return trustsGreen && results.last(job) !== undefined ? undefined : results.whyOutdated(job);
+  };
+  return new Map(jobs.map((job) => [job, reasonOf(job)]).filter(([, reason]) => reason !== undefined));
 }
 
-/** @type {(args: readonly string[]) => Promise<number>} */
-async function main(args) {
-  const names = args.filter((arg) => !["--status", "--unproven"].includes(arg));
-  const unknown = names.find((name) => !PARTS.some((part) => part.name === name));
-  if (unknown !== undefined) {
-    console.error(unknown === "--help" ? USAGE : `There is no part or option ${unknown}.\n${USAGE}`);
-    return unknown === "--help" ? 0 : 64;
+/** @type {(due: ReadonlyMap<Job, string>) => void} */
+function printReasons(due) {
+  for (const reason of new Set(due.values())) {
+    const names = [...due].flatMap(([{ name }, one]) => (one === reason ? name : []));
+    const more = names.length > NAMED_JOBS ? [`and ${names.length - NAMED_JOBS} more`] : [];
+    console.log([`To run, because ${reason}:`, ...names.slice(0, NAMED_JOBS), ...more].join("\n  "));
+  }
+}
+
+/** @type {(jobs: readonly Job[], trustsGreen: boolean) => Promise<void>} */
+async function verify(jobs, trustsGreen) {
+  const before = currentResults();
+  const due = dueJobs(jobs, before, trustsGreen);
+  if (due.size === 0) return;
+  printReasons(due);
+  if (!(await step("build", BUILD))) return;
+  const provided = new Map();
+  for (const need of new Set([...due.keys()].flatMap(({ needs, optional = [] }) => [...needs, ...optional])))
+    provided.set(need, await step(need, need));
+  const snapshot = new Snapshot();
+  const results = currentResults();
+  if (results.tree !== before.tree)
+    return console.error("Files were edited during the build, so no test was run. Run verify again.");
+  if (!snapshot.isCopied)
+    console.log(
+      "The checkout cannot be mounted anew, so any change will repeat these jobs. Run as root, outside /var.",
+    );
+  const perform = async (job) => {
+    const { prefix, inputs } = snapshot.open();
+    const outcome = await runJob(job, { prefix });
+    const scripts = job.needs.join(" ").match(/scripts\/[\w.-]+/g) ?? [];
+    // Without a copy, an edit leaves it unknown on which files the job has run.
+    if (snapshot.isCopied || currentTree() === results.tree)
+      results.record(job, outcome, [...inputs(results.sources), ...scripts, ...(job.inputs ?? [])]);
+    return outcome;
+  };
+  const isReady = async ({ needs }) => needs.every((need) => provided.get(need));
+  await runJobs([...due.keys()], { perform, isReady, quietMs: 60_000 });
+  console.log(`\nThis run took ${process.uptime().toFixed(0)} s.`);
+}
+
+/**
+ * Prints the state of the jobs, and returns whether all are green.
+ * @type {(jobs: readonly Job[], results: Results) => boolean}
+ */
+function printStatus(jobs, results) {
+  const row = (name, cells) =>
+    console.log(name.padEnd(10) + cells.map((cell) => `${cell}`.padStart(9)).join(""));
+  const holding = new Map(jobs.map((job) => [job, results.whyOutdated(job) ? undefined : results.last(job)]));
+  console.log(`Jobs on tree ${results.tree.slice(0, 8)}:`);
+  row("PART", ["GREEN", "RED", "NOT RUN"]);
+  for (const part of new Set(jobs.map((job) => job.part))) {
+    const states = jobs.filter((job) => job.part === part).map((job) => holding.get(job)?.state);
+    const [green, red] = ["green", "red"].map((wanted) => states.filter((state) => state === wanted).length);
+    row(part, [green, red, states.length - green - red]);
+  }
+  for (const job of jobs) {
+    const { state, tests = [] } = results.last(job) ?? {};
+    if (state === "red") console.log(`failed: ${job.name}; see ${logOf(job)}`);
+    // The tests after a failed setup count as skipped.
+    const notable = tests.filter(
+      (test) => test.state !== "passed" && (state !== "red" || test.state === "failed"),
+    );
+    for (const test of notable) console.log(`${test.state}: ${test.name}`);
+  }
+  const due = dueJobs(jobs, results);
+  printReasons(due);
+  return due.size === 0;
+}
+
+/** @type {(jobs: readonly Job[], results: Results) => void} */
+function printTimes(jobs, results) {
+  const known = jobs.flatMap((job) => (results.last(job) ? { name: job.name, ...results.last(job) } : []));
+  const minutes = (field) => (known.reduce((sum, one) => sum + (one[field] ?? 0), 0) / 60).toFixed(0);
+  console.log(
+    `${known.length} jobs took ${minutes("seconds")} minutes, and ${minutes("cpuSeconds")} of processor time.`,
+  );
+  for (const [title, all] of Object.entries({ jobs: known, tests: known.flatMap(({ tests }) => tests) })) {
+    console.log(`The slowest ${title}:`);
+    for (const { seconds, name } of all
+      .toSorted((one, other) => other.seconds - one.seconds)
+      .slice(0, SLOWEST))
+      console.log(`${seconds.toFixed(0).padStart(6)} s  ${name}`);
+  }
+}
+
+/** @type {(word: string, job: Job) => boolean} */
+function chooses(word, { part, name, inGate = false }) {
+  if (word === "gate") return inGate;
+  if (PARTS.includes(word)) return part === word;
+  return part === `node-${OTHER_LINE}` ? name === word : name.includes(word);
+}
+
+/** @type {() => Promise<number>} */
+async function main() {
+  const { values, positionals: words } = parseArgs({ strict: false });
+  const [unknown] = [
+    ...Object.keys(values).flatMap((flag) => (FLAGS.includes(flag) ? [] : `--${flag}`)),
+    ...words.filter((word) => !JOBS.some((job) => chooses(word, job))),
+  ];
+  if (unknown !== undefined || values.help) {
+    console.error(unknown === undefined ? USAGE : `There is no part, job or option ${unknown}.\n${USAGE}`);
+    return unknown === undefined ? 0 : 64;
   }
   process.chdir(root);
   if (!existsSync(".git")) {
     console.error(
-      "verify needs the history, to build the releases and to tell trees apart. Run it in a git clone.",
+      "verify needs the history, to build the releases and to find changes. Run it in a git clone.",
     );
     return 78;
   }
   // npm keeps the options that stand before `--` for itself, and passes them on in the environment.
-  const has = (option) => args.includes(`--${option}`) || process.env[`npm_config_${option}`] === "true";
-  const parts = PARTS.filter(({ name }) => names.length === 0 || names.includes(name));
-  if (!has("status")) for (const part of parts) await verify(part, has("unproven"));
-  return printStatus(parts) ? 0 : 1;
+  const has = (flag) =>
+    values[flag] === true || process.env[`npm_config_${flag.replace("-", "_")}`] === "true";
+  const jobs = JOBS.filter((job) => words.length === 0 || words.some((word) => chooses(word, job)));
+  if (has("times") || has("save-times")) {
+    const results = currentResults();
+    if (has("save-times")) saveTimes(JOBS, (job) => results.last(job));
+    printTimes(jobs, results);
+    return 0;
+  }
+  if (!has("status")) await verify(jobs, has("unproven"));
+  return printStatus(jobs, currentResults()) ? 0 : 1;
 }
 
-process.exitCode = await main(process.argv.slice(2));
+process.exitCode = await main();

@@ -1,106 +1,163 @@
-// Divides all tests into parts, and says what each part needs. `npm run verify` runs every part, and `npm run test:NAME` one.
+// Divides all tests into parts and jobs, and says what each needs. A job is one process, and has one result.
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { PRODUCT } from "./inputs.mjs";
 import { root } from "./run.mjs";
 
 /**
- * @typedef {object} Part
- * @property {string} name
- * @property {string} needs A shell command that installs and builds what the part needs.
- * @property {string} [optional] Installs programs without which a few of its tests are skipped. Only `verify` runs it.
- * @property {RegExp} [files] Its test files, unless an earlier part has them.
- * @property {number} [workers] How many files run at once. Tests that mostly wait get more than there are cores.
- * @property {readonly string[]} [commands] Shell commands, for a part without test files.
- * @property {boolean} [readsEveryFile] Its results do not outlast a change to another test.
+ * Tests that need the same. A part consists of one or more suites with its name.
+ * @typedef {object} Suite
+ * @property {string} part
+ * @property {RegExp} [files] Its test files, unless an earlier suite has them.
+ * @property {Record<string, string>} [commands] Commands by name, for a suite without test files.
+ * @property {readonly string[]} needs Shell commands that install and build what it needs, after `BUILD`.
+ * @property {readonly string[]} [optional] The same for programs without which a few tests are skipped. Only `verify` runs them.
+ * @property {(file: string) => string} [batch] Files with the same answer are one job, because each is shorter than the start of a process.
+ * @property {boolean} [computes] Its tests have no real timers, so they can wait for the processor.
+ * @property {boolean} [isAlone] Each of its files keeps all cores busy.
+ * @property {boolean} [inGate] `npm test` runs it.
+ * @property {readonly string[]} [inputs] Inputs that reach its tests by other ways than through the files of the checkout.
+ * @property {number} [workers] How many of its files `npm run test:PART` runs at once. Default: the number of cores.
  */
+/** `name` is that of its file, or else its own. @typedef {Suite & { name: string, command: readonly string[] }} Job */
 
-const cores = availableParallelism();
-const BUILD = "node scripts/setup.mjs --quiet";
-const PROGRAMS = `${BUILD} --interop && node scripts/package.mjs`;
+export const BUILD = "node scripts/setup.mjs --quiet";
+export const PROGRAMS = `${BUILD} --no-build --interop`;
+const COMPARISON = `${BUILD} --no-build --comparison`;
+const DATABASES = `${BUILD} --no-build --databases`;
+const TARBALL = "node scripts/package.mjs";
+const conda = (name) => `node scripts/conda-${name}.mjs`;
+/** Fetches nothing: the runtime is that of releases if it is installed, or else the running one. */
+const packaged = (formats) =>
+  `node scripts/package-linux.mjs ${formats} --runtime "$(node scripts/node-runtime.mjs --installed)"`;
+const SYSTEMD = ["scripts/prepare-systemd.sh", packaged("deb"), "scripts/install-on-disks.sh"];
 
-/** @type {readonly Part[]} */
-export const PARTS = [
+/** The tests of the gate also run with the other of the oldest and the newest supported Node.js. */
+export const OTHER_LINE = process.versions.node.startsWith("24.") ? "20" : "24";
+
+const IMPORTING = "core/src sdk/src witness/src sim/src plugins daemon/src test/src examples";
+export const STATIC_CHECKS = {
+  layers: `node --max-semi-space-size=64 --no-turbo-inlining node_modules/.bin/depcruise ${IMPORTING} --config .dependency-cruiser.cjs`,
+  api: "node scripts/api.mjs --check",
+  lint: "node_modules/.bin/oxlint",
+  format: "node_modules/.bin/oxfmt --check .",
+};
+
+/** The seeds from 1 to `last` of a kind of simulated lives, in jobs of `each`. */
+const lives = (kind, last, each) =>
+  Array.from({ length: last / each }, (_, index) => {
+    const seeds = `${kind} --from ${index * each + 1} --seeds ${each}`.trim();
+    return [`lives ${seeds}`, `node test/dist/sim/many/index.js --threads 1 ${seeds}`];
+  });
+
+const REAL = /^(?!test\/src\/(?!agents\/)).*\.lab\.test\.ts$/;
+const LAB = { needs: [PROGRAMS, COMPARISON, DATABASES], workers: 2 };
+
+/** @type {readonly Suite[]} */
+export const SUITES = [
+  { part: "static", commands: STATIC_CHECKS, needs: [], computes: true, inGate: true },
   {
-    name: "static",
-    needs: BUILD,
-    readsEveryFile: true,
-    commands: ["node scripts/check.mjs types layers api lint format"],
-  },
-  {
-    name: "unit",
-    needs: BUILD,
-    optional: `${BUILD} --comparison --no-build`,
+    part: "unit",
     files: /(?<!\.(sim|lab|machine))\.test\.ts$/,
-    workers: cores + 1,
-    readsEveryFile: true,
+    needs: [],
+    optional: [COMPARISON],
+    batch: (file) => /^(core|daemon|test)\//.exec(file)?.[1] ?? "plugins",
+    inGate: true,
   },
-  { name: "simulated", needs: BUILD, files: /(?<!\.long)\.sim\.test\.ts$/, workers: cores },
-  { name: "long", needs: BUILD, files: /\.sim\.test\.ts$/, workers: cores },
   {
-    name: "lives",
-    needs: BUILD,
-    commands: [
-      "--init --seeds 300 --fresh 100",
-      "--agreement --seeds 200 --fresh 100",
-      "--placed --seeds 40 --fresh 20",
-      "--seeds 500 --fresh 100",
-      "--mixed --seeds 60",
-      "--watchdog --seeds 100",
-    ].map((options) => `npm run -s sim -- ${options}`),
+    part: "simulated",
+    files: /(?<!\.long)\.sim\.test\.ts$/,
+    needs: [],
+    batch: (file) =>
+      file.startsWith("daemon/")
+        ? "daemon"
+        : /\/sim\/(found|many\/|rest|span-|agreement\/)/.test(file)
+          ? "lives"
+          : "scenarios",
+    computes: true,
+    inGate: true,
   },
-  { name: "fuzz", needs: BUILD, commands: ["npm run -s fuzz -- --minutes 1"] },
-  { name: "real", needs: PROGRAMS, files: /^(?!test\/src\/(?!agents\/)).*\.lab\.test\.ts$/, workers: 4 },
-  { name: "hosts", needs: PROGRAMS, files: /^test\/src\/hosts\//, workers: 2 },
-  { name: "clouds", needs: PROGRAMS, files: /^test\/src\/clouds\//, workers: 1 },
-  { name: "released", needs: PROGRAMS, files: /^test\/src\/released\//, workers: 2 },
-  { name: "interop", needs: PROGRAMS, files: /^test\/src\/(interop|placement)\//, workers: 3 },
-  // Each of these keeps all cores busy by itself.
+  { part: "long", files: /\.sim\.test\.ts$/, needs: [], computes: true },
   {
-    name: "busy",
-    needs: PROGRAMS,
+    part: "lives",
+    commands: Object.fromEntries([
+      ...lives("--init", 300, 100),
+      ...lives("--agreement", 200, 100),
+      ...lives("--placed", 40, 20),
+      ...lives("", 500, 125),
+      ...lives("--mixed", 60, 60),
+      ...lives("--watchdog", 100, 100),
+    ]),
+    needs: [],
+    computes: true,
+  },
+  {
+    part: "real",
+    files: /\/(planned-move|stores|agent-reload|agent-drain|udp-namespaces|ocf-catalogue|packaged)\.lab\./,
+    needs: [PROGRAMS],
+    workers: 4,
+  },
+  {
+    part: "real",
+    files: REAL,
+    needs: [PROGRAMS],
+    batch: (file) => /^plugins\/(agent-nginx|agent|fence|net|transport)/.exec(file)?.[1] ?? "others",
+    inGate: true,
+    workers: 4,
+  },
+  { part: "hosts", files: /^test\/src\/hosts\//, needs: [PROGRAMS, TARBALL] },
+  { part: "clouds", files: /^test\/src\/clouds\//, needs: [PROGRAMS, conda("moto")], workers: 1 },
+  {
+    part: "released",
+    files: /^test\/src\/released\/(surface|stored-data)\./,
+    needs: [PROGRAMS],
+    inGate: true,
+  },
+  { part: "released", files: /^test\/src\/released\//, needs: [PROGRAMS, DATABASES, conda("seaweedfs")] },
+  { part: "interop", files: /^test\/src\/interop\/gate\./, needs: [PROGRAMS], inGate: true, workers: 3 },
+  { part: "interop", files: /^test\/src\/(interop|placement)\//, needs: [PROGRAMS], workers: 3 },
+  {
+    part: "busy",
     files: /^test\/src\/lab\/(safety\/busy|many-(addresses|groups|nodes)|cts-(plain|fenced))\./,
+    needs: [PROGRAMS],
+    isAlone: true,
     workers: 1,
   },
-  { name: "safety", needs: PROGRAMS, files: /^test\/src\/lab\/safety\//, workers: 5 },
-  { name: "databases", needs: `${BUILD} --databases`, files: /^test\/src\/databases\//, workers: 1 },
+  { part: "safety", files: /^test\/src\/lab\/safety\//, needs: [PROGRAMS], workers: 5 },
   {
-    name: "lab",
-    needs: `${BUILD} --comparison --databases && node scripts/package.mjs`,
-    files: /\.lab\.test\.ts$/,
-    // Daemons have a high priority, so more clusters than cores starve each other's agents.
-    workers: Math.min(cores, 3),
-  },
-  {
-    name: "systemd",
-    needs: `${BUILD} && scripts/prepare-systemd.sh`,
-    files: /^test\/src\/systemd\//,
+    part: "databases",
+    files: /^test\/src\/databases\//,
+    needs: [DATABASES, ...["postgresql", "seaweedfs", "moto"].map(conda)],
     workers: 1,
   },
+  { part: "lab", files: /^test\/src\/gate\/installed\./, needs: [PROGRAMS, TARBALL], inGate: true },
+  { part: "lab", files: /^test\/src\/(gate\/|lab\/(acts|systemd-units)\.)/, needs: [PROGRAMS], inGate: true },
   {
-    name: "machines",
-    needs: `${BUILD} --lab && scripts/prepare-machines.sh`,
+    part: "lab",
+    files: /^test\/src\/lab\/debian-/,
+    ...LAB,
+    needs: [...LAB.needs, packaged("deb")],
+    // These pages become man pages.
+    inputs: ["docs/service.md", "docs/systole-yaml.md", "docs/ha-cf.md"],
+  },
+  { part: "lab", files: /\.lab\.test\.ts$/, ...LAB, needs: [...LAB.needs, TARBALL, conda("seaweedfs")] },
+  {
+    part: "systemd",
+    files: /^test\/src\/systemd\/(packages|container)\./,
+    needs: [...SYSTEMD, TARBALL, packaged("rpm archive")],
+    inputs: [PRODUCT],
+    workers: 1,
+  },
+  { part: "systemd", files: /^test\/src\/systemd\//, needs: SYSTEMD, inputs: [PRODUCT], workers: 1 },
+  {
+    part: "machines",
     files: /\.machine\.test\.ts$/,
+    needs: [PROGRAMS, "scripts/prepare-machines.sh"],
+    // A virtual machine reads the checkout without leaving access times.
+    inputs: [PRODUCT, "test/src/machines/init"],
     workers: 1,
   },
-  ...[20, 24].map((line) => ({
-    name: `node-${line}`,
-    needs: `${BUILD} && node scripts/node-runtime.mjs ${line}`,
-    readsEveryFile: true,
-    commands: [
-      `PATH="$(dirname "$(node scripts/node-runtime.mjs ${line})"):$PATH" CI=true node scripts/test.mjs`,
-    ],
-  })),
 ];
-
-/**
- * The lab tests of `npm test`. They also belong to their parts above.
- * @type {Part}
- */
-export const GATE = { name: "gate", needs: PROGRAMS, workers: 4 };
-const GATE_CLUSTERS =
-  /^test\/src\/(gate\/|(lab\/(acts|systemd-units)|interop\/gate|released\/(surface|stored-data))\.)/;
-const SLOW_PROGRAMS =
-  /\/(planned-move|stores|agent-reload|agent-drain|udp-namespaces|ocf-catalogue|packaged)\./;
 
 const plugins = readdirSync(`${root}plugins`, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 const testFiles = [
@@ -115,25 +172,67 @@ const testFiles = [
   .flatMap((folder) =>
     readdirSync(`${root}${folder}/src`, { recursive: true }).map((file) => `${folder}/src/${file}`),
   )
-  .filter((file) => file.endsWith(".test.ts"));
+  .filter((file) => file.endsWith(".test.ts"))
+  .toSorted();
 
-/**
- * Returns the commands of a part, or the paths of its test files.
- * @type {(part: Part) => readonly string[]}
- */
-export function itemsOf(part) {
-  return (
-    part.commands ??
-    testFiles.filter((file) => {
-      const owner = PARTS.find(({ files }) => files?.test(file));
-      if (part !== GATE) return owner === part;
-      return owner?.name === "real" ? !SLOW_PROGRAMS.test(file) : GATE_CLUSTERS.test(file);
-    })
-  );
+/** @type {(suite: Suite) => readonly string[]} */
+export const filesOf = (suite) =>
+  testFiles.filter((file) => SUITES.find(({ files }) => files?.test(file)) === suite);
+
+/** The projects of vitest.config.ts by the suffix of their files. Each that is loaded takes half a second. */
+const PROJECTS = { sim: "simulated", lab: "lab", machine: "machine" };
+
+/** @type {(files: readonly string[], workers?: number) => string[]} */
+export const vitestCommand = (files, workers = availableParallelism()) => [
+  "node_modules/.bin/vitest",
+  "run",
+  ...new Set(files.map((file) => `--project=${PROJECTS[/\.(\w+)\.test\.ts$/.exec(file)?.[1]] ?? "unit"}`)),
+  // vitest would take a relative path for a part of longer ones too.
+  ...files.map((file) => root + file),
+  `--maxWorkers=${workers}`,
+];
+
+/** @type {(suite: Suite) => readonly Job[]} */
+function jobsOf(suite) {
+  const { part, commands, batch } = suite;
+  if (commands !== undefined)
+    return Object.entries(commands).map(([name, command]) => ({
+      ...suite,
+      name,
+      command: command.split(" "),
+    }));
+  const nameOf = (file) => (batch === undefined ? file : `${part} ${batch(file)}`);
+  const files = filesOf(suite);
+  return [...new Set(files.map(nameOf))].map((name) => ({
+    ...suite,
+    name,
+    command: [
+      ...vitestCommand(
+        files.filter((file) => nameOf(file) === name),
+        1,
+      ),
+      "--reporter=default",
+      "--reporter=./scripts/tests/reporter.mjs",
+    ],
+  }));
 }
 
-/** @type {(part: Part, files: readonly string[], options?: readonly string[]) => string[]} */
-export function vitestCommand({ workers }, files, options = []) {
-  const limit = options.some((option) => /^--max-?workers/i.test(option)) ? [] : [`--maxWorkers=${workers}`];
-  return ["node_modules/.bin/vitest", "run", ...files.map((file) => root + file), ...limit, ...options];
+/** @type {(job: Job) => Job} */
+function withOtherNode(job) {
+  const install = `node scripts/node-runtime.mjs ${OTHER_LINE}`;
+  return {
+    ...job,
+    part: `node-${OTHER_LINE}`,
+    name: `${job.name} with Node.js ${OTHER_LINE}`,
+    needs: [install, ...job.needs],
+    command: ["sh", "-c", `PATH="$(dirname "$(${install})"):$PATH" exec "$@"`, "sh", ...job.command],
+    inGate: false,
+  };
 }
+
+const ownJobs = SUITES.flatMap(jobsOf);
+/** @type {readonly Job[]} */
+export const JOBS = [
+  ...ownJobs,
+  ...ownJobs.filter(({ inGate, files }) => inGate && files !== undefined).map(withOtherNode),
+];

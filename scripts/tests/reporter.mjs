@@ -1,44 +1,28 @@
-// A reporter for vitest that records each file as soon as it ends, so that an interrupted `npm run verify` loses only the files that were running.
-import { record } from "./results.mjs";
+// A reporter for vitest that writes what the runner of a job needs to the file $SYSTOLE_REPORT.
+import { writeFileSync } from "node:fs";
 
 /** @import { TestModule } from "vitest/node" */
+/** A test that is expected to fail, and does, is a known fault. @typedef {{ name: string, seconds: number, state: "passed" | "failed" | "skipped" | "known fault" }} TestResult */
 
 export default class {
-  /** @type {(module: TestModule) => void} */
-  onTestModuleEnd(module) {
-    const tests = (state) => [...module.children.allTests(state)];
-    const [failed] = tests("failed");
-    const [skipped] = [...tests("skipped"), ...tests("pending")];
-    if (module.state() === "failed") {
-      const suites = [module, ...module.children.allSuites()];
-      const [error] = failed?.result().errors ?? suites.flatMap((suite) => suite.errors());
-      const where = failed?.fullName ?? "outside its tests";
-      recordFile(module, "red", `${where}: ${error?.message}\n${error?.diff ?? ""}`);
-    } else if (skipped === undefined && module.state() === "passed") recordFile(module, "green");
-    else recordFile(module, "skipped", skipped?.fullName);
+  /** vitest has listed all folders to find the tests, which makes no folder their input: see in-copy.sh. */
+  onTestRunStart() {
+    if (process.env.SYSTOLE_BEGUN !== undefined) writeFileSync(process.env.SYSTOLE_BEGUN, "begun");
   }
 
-  /**
-   * An unhandled error fails the file in which it happened, or all files if that is unknown.
-   * @type {(modules: readonly TestModule[], errors: readonly { message: string, VITEST_TEST_PATH?: string }[]) => void}
-   */
-  onTestRunEnd(modules, errors) {
-    for (const { message, VITEST_TEST_PATH: path } of errors) {
-      const guilty = modules.filter(({ moduleId }) => moduleId === path);
-      for (const module of guilty.length > 0 ? guilty : modules)
-        recordFile(module, "red", `unhandled error: ${message}`);
-    }
+  /** @type {(modules: readonly TestModule[]) => void} */
+  onTestRunEnd(modules) {
+    /** @type {readonly TestResult[]} */
+    const tests = modules.flatMap((module) =>
+      [...module.children.allTests()].map((test) => {
+        const state = test.result().state.replace("pending", "skipped");
+        return {
+          name: `${module.relativeModuleId} > ${test.fullName}`,
+          seconds: Math.round(test.diagnostic()?.duration ?? 0) / 1000,
+          state: state === "passed" && test.options.fails === true ? "known fault" : state,
+        };
+      }),
+    );
+    writeFileSync(process.env.SYSTOLE_REPORT, JSON.stringify(tests));
   }
-}
-
-/** @type {(module: TestModule, state: "green" | "red" | "skipped", detail?: string) => void} */
-function recordFile(module, state, detail) {
-  const seconds = module.diagnostic().duration / 1000;
-  record({
-    item: module.relativeModuleId,
-    tree: process.env.SYSTOLE_VERIFY_TREE,
-    state,
-    seconds,
-    detail: detail?.slice(0, 30_000),
-  });
 }

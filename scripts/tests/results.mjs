@@ -1,22 +1,28 @@
-// The results of `npm run verify`: a line of JSON for each run of a test file or command, with the tree on which it ran.
-import { execFileSync } from "node:child_process";
-import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+// The results of `npm run verify`, in build/verify: for each job its last result and output. A result holds until one of its inputs changes.
+import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { release } from "node:os";
 import { resolve } from "node:path";
+import { changesOf } from "./inputs.mjs";
 
-/** @import { Part } from "./parts.mjs" */
-/** @typedef {{ item: string, tree: string, state: "green" | "red" | "skipped", seconds: number, detail?: string }} Result */
+/** @import { Change, Inputs } from "./inputs.mjs" */
+/** @import { Job } from "./parts.mjs" */
+/** @import { JobOutcome } from "./run-job.mjs" */
+/**
+ * `tree` is git's hash of the files on which the job ran. `runtime` names a file that describes the machine.
+ * @typedef {Omit<JobOutcome, "output"> & { command: string, tree: string, runtime: string, inputs: Inputs }} Result
+ */
 
-const FILE = "build/verify.jsonl";
-/** A change to such a file affects only its own result, and the parts with `readsEveryFile`. */
-const SELF_CONTAINED = /\.test\.ts$|^docs\/benchmarks\.md$|^CHANGELOG\.md$/;
+const DIRECTORY = "build/verify";
+const KINDS = { A: "added", D: "removed" };
+/** Variables that change what tests do. */
+const SETTINGS = /^(SYSTOLE|LAB|SAFETY)_/;
 
 /** @type {(args: readonly string[], env?: NodeJS.ProcessEnv) => string} */
 function git(args, env) {
-  return execFileSync("git", args, {
-    env: { ...process.env, ...env },
-    encoding: "utf8",
-    stdio: "pipe",
-  }).trim();
+  const options = { env: { ...process.env, ...env }, encoding: "utf8", stdio: "pipe", maxBuffer: 2 ** 28 };
+  return execFileSync("git", args, options).trim();
 }
 
 /**
@@ -36,50 +42,113 @@ export function currentTree() {
 }
 
 /**
- * Keeps a result. If files were edited since `result.tree` was built, it counts for no tree.
- * @type {(result: Result) => void}
+ * What tests run on, one fact in a line. A result holds while all its facts do, so a package that is only added repeats nothing.
+ * @type {(otherNode: string) => readonly string[]}
  */
-export function record(result) {
-  mkdirSync("build", { recursive: true });
-  const tree = result.tree === currentTree() ? result.tree : "edited";
-  appendFileSync(FILE, `\n${JSON.stringify({ ...result, tree })}`);
+export function currentRuntime(otherNode) {
+  const said = (program, ...args) => spawnSync(program, args, { encoding: "utf8" }).stdout ?? "";
+  return [
+    ...new Set([process.version, said(otherNode, "--version").trim()].map((one) => `Node.js ${one}`)),
+    `Linux ${release()}`,
+    ...(said("dpkg-query", "-W", "-f", "package ${Package} ${Version}\n").match(/.+/g) ?? []),
+    ...Object.entries(process.env).flatMap(([name, value]) =>
+      SETTINGS.test(name) ? `${name}=${value}` : [],
+    ),
+  ];
 }
 
-/**
- * Returns for each item of a part its last result that holds for this tree, or else its last one on another.
- * @type {(tree: string, part: Part) => ReadonlyMap<string, Result>}
- */
-export function resultsFor(tree, { readsEveryFile = false }) {
-  const [results, changes] = [new Map(), new Map()];
-  for (const result of allResults()) {
-    if (!changes.has(result.tree)) changes.set(result.tree, changedFiles(result.tree, tree));
-    const isHarmless = (file) => !readsEveryFile && file !== result.item && SELF_CONTAINED.test(file);
-    if (changes.get(result.tree)?.every(isHarmless)) results.set(result.item, { ...result, tree });
-    else if (results.get(result.item)?.tree !== tree) results.set(result.item, result);
+/** The results, as seen from one tree and one runtime. */
+export class Results {
+  /** @type {Map<string, readonly Change[] | undefined>} */
+  #changes = new Map();
+
+  /** @param {string} tree @param {readonly string[]} runtime */
+  constructor(tree, runtime) {
+    this.tree = tree;
+    this.runtime = new Set(runtime);
+    /** @type {ReadonlySet<string>} */
+    this.sources = new Set(git(["ls-tree", "-r", "-z", "--name-only", tree]).split("\0"));
   }
-  return results;
-}
 
-/** @type {() => readonly Result[]} */
-function allResults() {
-  return (existsSync(FILE) ? readFileSync(FILE, "utf8").split("\n") : []).flatMap((line) => {
+  /** @type {(job: Job) => Result | undefined} */
+  last(job) {
     try {
-      return JSON.parse(line);
+      return JSON.parse(readFileSync(`${pathOf(job)}.json`, "utf8"));
     } catch {
-      // A line that a power cut has torn: its item runs again.
-      return [];
+      // There is none, or a power cut has torn it.
+      return undefined;
     }
-  });
+  }
+
+  /**
+   * Says why the last result of a job does not hold here. Undefined: it holds.
+   * @type {(job: Job) => string | undefined}
+   */
+  whyOutdated(job) {
+    const result = this.last(job);
+    if (result === undefined) return "it has no result";
+    if (result.command !== job.command.join(" ")) return "its list of tests has changed";
+    const gone = factsIn(result.runtime).find((fact) => !this.runtime.has(fact));
+    if (gone !== undefined) return `it ran with ${gone}`;
+    const all = this.#changesSince(result.tree);
+    if (all === undefined) return "git no longer has the files on which it ran";
+    const [first, ...others] = changesOf(result.inputs, all);
+    return (
+      first && `${first.path} was ${first.kind}${others.length > 0 ? ` (and ${others.length} more)` : ""}`
+    );
+  }
+
+  /** @type {(job: Job, outcome: JobOutcome, inputs: Inputs) => void} */
+  record(job, { output, ...outcome }, inputs) {
+    const facts = [...this.runtime].join("\n");
+    const runtime = `runtime-${createHash("sha1").update(facts).digest("hex").slice(0, 12)}.txt`;
+    const result = { ...outcome, command: job.command.join(" "), tree: this.tree, runtime, inputs };
+    replace(`${DIRECTORY}/${runtime}`, facts);
+    replace(logOf(job), output);
+    replace(`${pathOf(job)}.json`, JSON.stringify(result));
+  }
+
+  /** @type {(tree: string) => readonly Change[] | undefined} */
+  #changesSince(tree) {
+    if (!this.#changes.has(tree)) this.#changes.set(tree, changesBetween(tree, this.tree));
+    return this.#changes.get(tree);
+  }
+}
+
+/** @type {(job: Job) => string} */
+const pathOf = ({ name }) => `${DIRECTORY}/${name.replaceAll(/[^\w.]+/g, "-")}`;
+
+/** @type {(job: Job) => string} */
+export const logOf = (job) => `${pathOf(job)}.log`;
+
+/** @type {(runtime: string) => readonly string[]} */
+function factsIn(runtime) {
+  try {
+    return readFileSync(`${DIRECTORY}/${runtime}`, "utf8").split("\n");
+  } catch {
+    return ["a runtime that is no longer known"];
+  }
+}
+
+/** @type {(path: string, text: string) => void} */
+function replace(path, text) {
+  mkdirSync(DIRECTORY, { recursive: true });
+  writeFileSync(`${path}.${process.pid}`, text);
+  renameSync(`${path}.${process.pid}`, path);
 }
 
 /**
- * Undefined: git does not have one of the trees.
- * @type {(from: string, to: string) => readonly string[] | undefined}
+ * Undefined: git does not have the first tree.
+ * @type {(from: string, to: string) => readonly Change[] | undefined}
  */
-function changedFiles(from, to) {
-  try {
-    return git(["diff-tree", "-r", "--name-only", from, to]).match(/.+/g) ?? [];
-  } catch {
-    return undefined;
-  }
+function changesBetween(from, to) {
+  if (spawnSync("git", ["cat-file", "-e", from]).status !== 0) return undefined;
+  const entries = git(["diff-tree", "-r", "-t", "-z", from, to]).matchAll(
+    /:(\d+ \d+) [^\0]* (\w)\0([^\0]+)/g,
+  );
+  return [...entries].flatMap(([, modes, letter, path]) => {
+    const kind = KINDS[letter] ?? "changed";
+    if (!modes.includes("040000")) return { path, kind };
+    return kind === "changed" ? [] : { path: `${path}/`, kind };
+  });
 }

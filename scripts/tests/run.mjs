@@ -7,21 +7,20 @@ export const root = fileURLToPath(new URL("../..", import.meta.url));
 /** Only the end of a program's output is kept, because it contains the errors. */
 const KEPT_CHARACTERS = 400_000;
 
+/** For each running program, the function that ends it. */
 const running = new Set();
 
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
-  process.once(signal, () => {
-    for (const child of running) child.kill(signal);
-    process.exit(130);
-  });
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.once(signal, () => process.exit(130));
+process.once("exit", () => running.forEach((end) => end()));
 
 /** @typedef {{ ok: boolean, seconds: number, output: string }} Outcome */
 
 /**
- * Runs a shell command, or a program with its arguments. With `quiet`, its output is returned instead of printed.
- * @type {(command: string | readonly string[], options?: { quiet?: boolean, env?: Record<string, string> }) => Promise<Outcome>}
+ * Runs a shell command, or a program with its arguments. With `quiet`, it has a session of its own, and its output is returned instead of printed.
+ * `onExit` can end the processes that the program has left, which would keep its output open.
+ * @type {(command: string | readonly string[], options?: { quiet?: boolean, env?: Record<string, string>, signal?: AbortSignal, onExit?: () => void }) => Promise<Outcome>}
  */
-export function run(command, { quiet = false, env = {} } = {}) {
+export function run(command, { quiet = false, env = {}, signal, onExit } = {}) {
   const startedMs = performance.now();
   const args = typeof command === "string" ? [command] : ['exec "$@"', "sh", ...command];
   const stream = quiet ? "pipe" : "inherit";
@@ -29,9 +28,16 @@ export function run(command, { quiet = false, env = {} } = {}) {
     cwd: root,
     env: { ...process.env, ...env },
     stdio: ["ignore", stream, stream],
+    detached: quiet,
   });
-  running.add(child);
-  child.on("exit", () => running.delete(child));
+  const end = () => process.kill(quiet ? -child.pid : child.pid);
+  running.add(end);
+  signal?.addEventListener("abort", end);
+  child.on("exit", () => {
+    running.delete(end);
+    signal?.removeEventListener("abort", end);
+    onExit?.();
+  });
   let output = "";
   for (const pipe of [child.stdout, child.stderr])
     pipe?.setEncoding("utf8").on("data", (text) => (output = (output + text).slice(-KEPT_CHARACTERS)));
@@ -48,13 +54,18 @@ export function run(command, { quiet = false, env = {} } = {}) {
  */
 export async function step(title, command) {
   const { ok, seconds, output } = await run(command, { quiet: true, env: { NO_COLOR: "1" } });
-  if (!ok) {
-    console.log(`\n──── ${title}\n${output.trimEnd()}\n`);
+  printEnd(title, ok ? "ok" : "FAILS", seconds, ok ? undefined : output);
+  return ok;
+}
+
+/**
+ * Prints the line for the end of a program. The output of one that has failed comes before it, and sets the exit code.
+ * @type {(title: string, word: string, seconds: number, failure?: string) => void}
+ */
+export function printEnd(title, word, seconds, failure) {
+  if (failure !== undefined) {
+    console.log(`\n──── ${title}\n${failure.trimEnd()}\n`);
     process.exitCode = 1;
   }
-  const counts = /^ +(Tests .*)$/m.exec(output)?.[1] ?? "";
-  console.log(
-    `  ${title.padEnd(24)} ${ok ? "ok   " : "FAILS"} ${seconds.toFixed(0).padStart(4)} s   ${counts}`.trimEnd(),
-  );
-  return ok;
+  console.log(`  ${word.padEnd(7)} ${seconds.toFixed(0).padStart(4)} s  ${title}`);
 }

@@ -3,7 +3,6 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { NodeProcesses } from "@systole/core/node";
 import { describe, expect, it } from "vitest";
-import { textOf } from "../tidy/repository.js";
 import { composeAgents } from "./composed-agents.js";
 
 const AGENTS = "/usr/lib/ocf/resource.d";
@@ -58,7 +57,7 @@ function callsOf({ code }: Source): readonly string[] {
 describe.runIf(existsSync(AGENTS) || process.env["CI"] === "true")("Debian's agents", () => {
   const live = new AbortController().signal;
   const callers = existsSync(AGENTS) ? sources().filter((source) => callsOf(source).length > 0) : [];
-  const rows = textOf("docs/ocf-agents.md")
+  const rows = readFileSync(new URL("../../../docs/ocf-agents.md", import.meta.url), "utf8")
     .split("\n")
     .filter((line) => line.startsWith("| `"));
   const rowOf = (name: string): string =>

@@ -11,7 +11,6 @@ import { Lab } from "../lab-kit/lab.js";
 import { TWO, WEB } from "../lab-kit/machine-files.js";
 import { PATIENTLY, untilConsensus, writeFact } from "../lab-kit/record-commands.js";
 import { labParent } from "../lab-kit/requirements.js";
-import { run } from "../lab/linux-package.js";
 import { workerdMissing } from "./workerd.js";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
@@ -22,7 +21,6 @@ describeInLab("systole witness function", () => {
   let installed: string;
 
   beforeAll(() => {
-    run(process.execPath, "scripts/package.mjs", "--tree");
     installed = mkdtempSync(join(labParent(), "systole-site-"));
     cpSync(join(ROOT, "build/systole"), installed, { recursive: true });
   }, 600_000);

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
-import { makePackage, run } from "./linux-package.js";
+import { builtPackage, run } from "./linux-package.js";
 import { mayBootSystemd, SystemdHost } from "../lab-kit/systemd-host.js";
 import { waitFor } from "../lab-kit/wait.js";
 
@@ -89,7 +89,7 @@ function formerPackage(file: string): string {
 
 beforeAll(async () => {
   if (!mayBootSystemd) return;
-  const file = makePackage("deb");
+  const file = builtPackage("deb");
   // The host has a /tmp of its own, in which it sees only the checkout.
   directory = mkdtempSync(join(dirname(file), "former-"));
   const former = formerPackage(file);

@@ -11,7 +11,7 @@ import { PATIENCE_MS } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
 import { labParent } from "../lab-kit/requirements.js";
 import { waitFor } from "../lab-kit/wait.js";
-import { packageIn } from "./linux-package.js";
+import { builtPackage } from "./linux-package.js";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** Where an installed package has the program. */
@@ -28,7 +28,7 @@ export class PackedSite {
     return new PackedSite(mkdtempSync(join(labParent(), "systole-site-")));
   }
 
-  /** Packs and installs Systole, and npm packages in the versions of the checkout. Rejects with npm's message. */
+  /** Installs Systole, and npm packages in the versions of the checkout. Rejects with npm's message. */
   static async open(fromRegistry: readonly string[] = []): Promise<PackedSite> {
     const site = PackedSite.empty();
     try {
@@ -87,8 +87,7 @@ export class PackedSite {
   }
 
   private async install(fromRegistry: readonly string[]): Promise<void> {
-    const { stdout } = await execute(process.execPath, ["scripts/package.mjs"], { cwd: ROOT });
-    const tarball = packageIn(stdout);
+    const tarball = builtPackage("npm");
     const resolved = `file:${tarball}`;
     const site = { name: "site", private: true, type: "module", dependencies: { systole: resolved } };
     this.write("package.json", JSON.stringify(site));

@@ -1,25 +1,24 @@
-// Makes the packages of this checkout that bring their runtime, for the tests that need them.
+// Finds the packages of this checkout. scripts/tests/parts.mjs has them built once, before the tests that need them.
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
-import { dirname } from "node:path";
+import { readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { LAUNCHER } from "../lab-kit/programs.js";
 
-const ROOT = dirname(dirname(LAUNCHER));
+export const ROOT = dirname(dirname(LAUNCHER));
+const ENDINGS = { deb: ".deb", rpm: ".rpm", archive: ".tar.gz", npm: ".tgz" } as const;
 
 export function run(program: string, ...args: readonly string[]): string {
   return execFileSync(program, args, { cwd: ROOT, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] });
 }
 
-const made = new Map<string, string>();
-
-/** Returns the path of the file. Nothing is fetched: the runtime is that of releases if scripts/node-runtime.mjs has installed it, or else the running one. */
-export function makePackage(format: "deb" | "rpm" | "archive"): string {
-  const known = made.get(format);
-  if (known !== undefined && existsSync(known)) return known;
-  const runtime = run(process.execPath, "scripts/node-runtime.mjs", "--installed").trimEnd();
-  const file = packageIn(run(process.execPath, "scripts/package-linux.mjs", format, "--runtime", runtime));
-  made.set(format, file);
-  return file;
+/** Returns the path of the file. */
+export function builtPackage(format: keyof typeof ENDINGS): string {
+  const name = readdirSync(join(ROOT, "build")).find(
+    (one) => /^systole[-_]\d/.test(one) && one.endsWith(ENDINGS[format]),
+  );
+  if (name === undefined)
+    throw new Error(`build/ has no ${format} package. Run this test with npm run test:PART.`);
+  return join(ROOT, "build", name);
 }
 
 /** The last file that a script has reported. */

@@ -3,11 +3,9 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { ROOT } from "../tidy/repository.js";
-import { run } from "./linux-package.js";
+import { ROOT, run } from "./linux-package.js";
 
 it("has only one build of the SDK of AWS, and loads that", { timeout: 600_000 }, () => {
-  run(process.execPath, "scripts/package.mjs", "--tree");
   const tree = mkdtempSync(join(tmpdir(), "systole-tree-"));
   onTestFinished(() => rmSync(tree, { recursive: true }));
   cpSync(join(ROOT, "build/systole"), tree, { recursive: true });

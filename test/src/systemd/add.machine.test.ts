@@ -1,6 +1,5 @@
 // A running cluster gets further units, by `systole add` and by `systole apply`. Debian has enabled and started them on every machine.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { PATIENCE } from "./pair.js";
 import { Site } from "./site.js";
@@ -25,12 +24,11 @@ async function expectTaken(unit: string) {
 }
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
-  all = await bootThree(site, deb);
+  all = await bootThree(site);
   await Promise.all(
     all.map(async (machine) => {
-      await machine.install(deb, "nginx", "curl");
+      await machine.install("nginx", "curl");
       await writePages(machine);
       for (const [name, program] of Object.entries(PROGRAMS)) {
         const text = `[Service]\nExecStart=${program}\n[Install]\nWantedBy=multi-user.target\n`;

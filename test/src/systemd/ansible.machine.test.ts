@@ -1,6 +1,5 @@
 // The play of docs/cluster.md, run by Debian's Ansible over ssh.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { documented } from "../lab-kit/page-steps.js";
 import { bootThree, explainFailures, type Three } from "./guide.js";
 import { Site } from "./site.js";
@@ -19,10 +18,9 @@ async function play(): Promise<number[]> {
 }
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
-  all = await bootThree(site, deb);
-  await Promise.all(all.map((machine) => machine.install(deb, "nginx", "openssh-server", "python3")));
+  all = await bootThree(site);
+  await Promise.all(all.map((machine) => machine.install("nginx", "openssh-server", "python3")));
   const [alpha] = all;
   await alpha.install("ansible-core", "curl");
   const key = await alpha.must(

@@ -1,6 +1,5 @@
 // Services of which Systole knows nothing, each with a changed configuration and its own client, through `init`, `join`, a move and a loss of power.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { PATIENCE, statusOf } from "./pair.js";
 import { type Machine, Site } from "./site.js";
 import { ADDRESS } from "./web-cluster.js";
@@ -80,14 +79,13 @@ const onBravo = async (command: string): Promise<string> => (await bravo.run(com
 const unwrapped = (text: string): string => text.replaceAll(/\s+/g, " ");
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
   [alpha, bravo] = await Promise.all([site.boot("alpha"), site.boot("bravo")]);
   // The users of the services get other numbers on bravo.
   await bravo.must("useradd --uid 101 --system early; groupadd --gid 104 earlier || true");
   await Promise.all(
     [alpha, bravo].map(async (machine) => {
-      await machine.install(deb, ...PACKAGES.split(" "));
+      await machine.install(...PACKAGES.split(" "));
       await machine.write("/opt/shop/serve", SHOP);
       await machine.write("/etc/systemd/system/shop.service", SHOP_UNIT);
       await machine.must(

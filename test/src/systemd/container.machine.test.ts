@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
 import type { CommandResult } from "../lab-kit/host.js";
-import { makePackage } from "../lab/linux-package.js";
+import { builtPackage } from "../lab/linux-package.js";
 import { waitFor } from "../lab-kit/wait.js";
 import { CACHE, Site, type Machine } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";
@@ -53,8 +53,8 @@ const holds = async (machine: Machine): Promise<boolean> =>
   (await machine.must("ip address show dev eth0")).includes(`${ADDRESS}/`);
 
 beforeAll(async () => {
-  const archive = makePackage("archive");
-  site = await Site.open();
+  const archive = builtPackage("archive");
+  site = await Site.open(12);
   [alpha, bravo] = await Promise.all([site.boot("alpha"), site.boot("bravo")]);
   for (const machine of [alpha, bravo]) await machine.install("nginx").then(() => writePages(machine));
   await site.host.must(["sh", "-ec", PREPARE]);

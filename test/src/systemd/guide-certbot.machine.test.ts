@@ -1,6 +1,5 @@
 // docs/guides/certbot.md, with Let's Encrypt's test server pebble, which runs on bravo.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { Guide } from "./guide.js";
 import { PATIENCE, runsOn } from "./pair.js";
 import { type Machine, Site } from "./site.js";
@@ -41,12 +40,11 @@ async function renew(machine: Machine): Promise<string> {
 }
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
   [alpha, bravo] = await Promise.all([site.boot("alpha"), site.boot("bravo")]);
   await Promise.all(
     [alpha, bravo].map(async (machine) => {
-      await machine.install(deb, "nginx", "certbot", "pebble", "openssl");
+      await machine.install("nginx", "certbot", "pebble", "openssl");
       await machine.must(`echo ${ADDRESS} shop.example >> /etc/hosts`);
     }),
   );

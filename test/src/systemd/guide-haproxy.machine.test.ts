@@ -1,7 +1,6 @@
 // docs/guides/haproxy.md, and on its cluster replace-a-machine.md and backup.md.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DOWNLOAD_BYTES } from "../lab-kit/lasting-connections.js";
-import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";
 import { Visitors } from "./visitors.js";
@@ -14,7 +13,6 @@ const BACKEND = `http.createServer(({ url, socket }, answer) => answer.end(url =
 const CONFIGURATION = "/etc/haproxy/haproxy.cfg";
 const PATIENCE = { timeout: 90_000, interval: 500 } as const;
 
-let deb: string;
 let site: Site;
 let all: Three;
 let alpha: Machine;
@@ -31,13 +29,11 @@ async function expectOnAll(script: string, text: string): Promise<void> {
 async function renew(machine: Machine): Promise<void> {
   await machine.cutPower();
   await machine.bootNewDisk();
-  await machine.receive(deb);
 }
 
 beforeAll(async () => {
-  deb = makePackage("deb");
   site = await Site.open();
-  [alpha, bravo, charlie] = all = await bootThree(site, deb);
+  [alpha, bravo, charlie] = all = await bootThree(site);
   for (const address of ["192.0.2.21/24", "192.0.2.22/24"])
     await site.host.must(["ip", "address", "add", address, "dev", "br0"]);
   site.host.spawn([process.execPath, "-e", BACKEND], "ignore");

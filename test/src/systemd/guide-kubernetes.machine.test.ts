@@ -2,7 +2,6 @@
 import { existsSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { CACHE, type Machine, Site } from "./site.js";
 import { healthy } from "./web-cluster.js";
@@ -54,9 +53,8 @@ describe.runIf(existsSync(PROGRAMS))("three control-plane nodes", () => {
   }
 
   beforeAll(async () => {
-    const deb = makePackage("deb");
     site = await Site.open();
-    all = await bootThree(site, deb);
+    all = await bootThree(site);
     guide = new Guide("kubernetes-api.md", all);
     await guide.type("install");
     await Promise.all(

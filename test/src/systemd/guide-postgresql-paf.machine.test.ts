@@ -1,6 +1,5 @@
 // docs/guides/postgresql-paf.md. The fence agent is Debian's; the ipmitool that it runs asks the site, which cuts the power of the machine.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";
 import { ADDRESS, healthy } from "./web-cluster.js";
@@ -33,9 +32,8 @@ async function expectStandbys(...standbys: readonly Machine[]): Promise<void> {
 }
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
-  all = await bootThree(site, deb);
+  all = await bootThree(site);
   guide = new Guide("postgresql-paf.md", all);
   site.host.spawn([process.execPath, "-e", CONTROLLERS, ...all.map(({ cgroup }) => cgroup)], "ignore");
   await guide.type("cluster");

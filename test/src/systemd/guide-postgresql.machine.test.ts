@@ -1,6 +1,5 @@
 // docs/guides/postgresql.md.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { Site } from "./site.js";
 import { healthy } from "./web-cluster.js";
@@ -9,9 +8,8 @@ let site: Site;
 let all: Three;
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
-  all = await bootThree(site, deb);
+  all = await bootThree(site);
 });
 afterAll(() => site.close());
 explainFailures(() => all);

@@ -1,6 +1,5 @@
 // docs/guides/systemd-service.md, with a unit of which Systole knows nothing.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { Site } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";
@@ -22,13 +21,12 @@ let guide: Guide;
 let visitors: Visitors;
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
-  all = await bootThree(site, deb);
+  all = await bootThree(site);
   guide = new Guide("systemd-service.md", all);
   await Promise.all(
     all.map(async (machine) => {
-      await machine.install(deb, "nginx", "curl");
+      await machine.install("nginx", "curl");
       await writePages(machine);
       await machine.write("/etc/shop.conf", SHOP);
       await machine.write("/etc/systemd/system/shop.service", UNIT);

@@ -1,7 +1,6 @@
 // docs/guides/two-guests.md. These machines share the kernel of the host, so their watchdogs are stand-ins that cut the power. The kernel's own
 // watchdog is tested in test/src/machines.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { STAND_IN, WatchdogStandIn } from "../lab-kit/watchdog-stand-in.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";
@@ -33,9 +32,8 @@ async function bothArmed(): Promise<void> {
 }
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
-  all = await bootThree(site, deb);
+  all = await bootThree(site);
   guide = new Guide("two-guests.md", all);
   await guide.type("install");
   for (const guest of all.slice(0, 2)) await Promise.all([giveWatchdog(guest), writePages(guest)]);

@@ -8,11 +8,8 @@ const SYSTOLE_YAML = "/etc/ha.d/systole.yaml";
 
 export type Three = readonly [alpha: Machine, bravo: Machine, charlie: Machine];
 
-/** Three new machines, each with the package in /root. */
-export async function bootThree(site: Site, deb: string): Promise<Three> {
-  const three = await Promise.all([site.boot("alpha"), site.boot("bravo"), site.boot("charlie")]);
-  await Promise.all(three.map((machine) => machine.receive(deb)));
-  return three;
+export function bootThree(site: Site): Promise<Three> {
+  return Promise.all([site.boot("alpha"), site.boot("bravo"), site.boot("charlie")]);
 }
 
 /** Prints what the machines know when a test of the suite has failed. */

@@ -1,7 +1,7 @@
 // Each package on a new machine: it is installed, serves an address, and is removed.
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
-import { makePackage, packageIn, run } from "../lab/linux-package.js";
+import { builtPackage } from "../lab/linux-package.js";
 import { Site, type Machine } from "./site.js";
 import { ADDRESS, RUNTIME, runtimesOf } from "./web-cluster.js";
 
@@ -12,7 +12,7 @@ let site: Site;
 let machine: Machine;
 
 beforeEach(async () => {
-  site = await Site.open();
+  site = await Site.open(12);
   machine = await site.boot("alpha");
 });
 
@@ -32,7 +32,7 @@ async function serve(): Promise<void> {
 
 describe("the Debian package", () => {
   let deb: string;
-  beforeAll(() => void (deb = makePackage("deb")));
+  beforeAll(() => void (deb = builtPackage("deb")));
 
   /** `script` gives dpkg a terminal. */
   const purgeAnswering = (answer: string): Promise<string> =>
@@ -72,7 +72,7 @@ describe("the Debian package", () => {
 
 it("the RPM is installed, upgraded under its daemon, and removed", async () => {
   await machine.install("rpm", "nftables");
-  const file = await machine.receive(makePackage("rpm"));
+  const file = await machine.receive(builtPackage("rpm"));
   const needs = (await machine.must(`rpm -qp --requires ${file}`)).split("\n");
   const ofTheSystem = /^(rpmlib|rtld|config)\(|^(ld-linux\S*|lib(c|m|dl|pthread|gcc_s|stdc\+\+))\.so/;
   expect(new Set(needs.filter((name) => !ofTheSystem.test(name)))).toEqual(
@@ -93,7 +93,7 @@ it("the RPM is installed, upgraded under its daemon, and removed", async () => {
 
 it("the archive runs where it is unpacked, and is upgraded there", async () => {
   await machine.install("nftables");
-  await machine.receive(makePackage("archive"));
+  await machine.receive(builtPackage("archive"));
   const commands = documented("docs/install.md", "archive");
   await machine.must(commands);
   await serve();
@@ -106,7 +106,7 @@ it("the archive runs where it is unpacked, and is upgraded there", async () => {
 
 it("the npm package names the Node.js that it needs, where Debian's is too old", async () => {
   await machine.install("nodejs");
-  const file = await machine.receive(packageIn(run(process.execPath, "scripts/package.mjs")));
+  const file = await machine.receive(builtPackage("npm"));
   expect(await machine.run(`tar -xf ${file} && package/build/systole/bin/systole init`)).toEqual({
     code: 78,
     stdout: "",

@@ -1,5 +1,4 @@
 // Two machines with the package, which `systole init` has made a cluster. alpha is the home of its group, with the address 192.0.2.10.
-import { makePackage } from "../lab/linux-package.js";
 import { waitFor } from "../lab-kit/wait.js";
 import type { Machine, Site } from "./site.js";
 import { ADDRESS } from "./web-cluster.js";
@@ -12,15 +11,9 @@ export async function startPair(
   options: string,
   prepare: (machine: Machine) => Promise<unknown>,
 ): Promise<readonly [Machine, Machine]> {
-  const deb = makePackage("deb");
   const pair = await Promise.all([site.boot("alpha"), site.boot("bravo")]);
   const [alpha, bravo] = pair;
-  await Promise.all(
-    pair.map(async (machine) => {
-      await machine.install(deb);
-      await prepare(machine);
-    }),
-  );
+  await Promise.all(pair.map(prepare));
   const nodes = "--node alpha=192.0.2.1 --node bravo=192.0.2.2";
   await alpha.must(`systole init --yes ${nodes} --preset vm --address ${ADDRESS} ${options}`);
   await bravo.must("base64 -d | tar -xC /", await alpha.must("tar -cC / etc/ha.d | base64"));

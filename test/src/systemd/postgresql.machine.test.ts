@@ -1,6 +1,5 @@
 // `init` and `join` on machines where Debian's unit runs PostgreSQL.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
 import { type Machine, Site } from "./site.js";
 import { ADDRESS, healthy } from "./web-cluster.js";
 
@@ -27,10 +26,9 @@ async function expectStandby({ name }: Machine): Promise<void> {
 }
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
   [alpha, bravo] = await Promise.all([site.boot("alpha"), site.boot("bravo")]);
-  await Promise.all([alpha, bravo].map((machine) => machine.install(deb, "postgresql")));
+  await Promise.all([alpha, bravo].map((machine) => machine.install("postgresql")));
   await alpha.must(`echo 'host all postgres 192.0.2.0/24 trust' >> /etc/postgresql/15/main/pg_hba.conf
 cd /; runuser -u postgres -- psql -c 'create table numbers as select 0 as n'`);
 });

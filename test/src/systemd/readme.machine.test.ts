@@ -1,7 +1,7 @@
 // The first commands of the README on three fresh machines, and the commands that must work at once afterwards.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
-import { makePackage } from "../lab/linux-package.js";
+import { builtPackage } from "../lab/linux-package.js";
 import { bootThree, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";
@@ -11,9 +11,6 @@ const HAPROXY = `frontend web
   bind :80
   http-request return status 200 content-type text/plain lf-string "this is %[hostname]!"
 `;
-
-let deb: string;
-beforeAll(() => void (deb = makePackage("deb")));
 
 describe.each([
   [12, "nginx"],
@@ -27,7 +24,8 @@ describe.each([
 
   beforeAll(async () => {
     site = await Site.open(debian);
-    all = await bootThree(site, deb);
+    all = await bootThree(site);
+    for (const machine of all) await machine.receive(builtPackage("deb"));
     [alpha, bravo] = all;
   });
   afterAll(() => site.close());

@@ -1,6 +1,6 @@
 // From the Debian package of 1.0.0, which runs on the machine's Node.js, to this one and back, while the node serves.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
+import { builtPackage } from "../lab/linux-package.js";
 import { releasedDebianPackage } from "../released/released-program.js";
 import { Site } from "./site.js";
 import { RUNTIME, runtimesOf, startWebCluster, type WebCluster } from "./web-cluster.js";
@@ -12,8 +12,8 @@ let cluster: WebCluster;
 let deb: string;
 
 beforeAll(async () => {
-  deb = makePackage("deb");
-  site = await Site.open();
+  deb = builtPackage("deb");
+  site = await Site.open(12);
   cluster = await startWebCluster(site, await releasedDebianPackage("1.0.0"), async (machine) =>
     machine.must(`cp ${await machine.receive(process.execPath)} ${OWN_NODE}`),
   );

@@ -7,7 +7,7 @@ let site: Site;
 let alpha: Machine;
 
 beforeAll(async () => {
-  site = await Site.open();
+  site = await Site.open(12);
   alpha = await site.boot("alpha");
 });
 

@@ -30,11 +30,17 @@ export class Site {
     private readonly image: string,
   ) {}
 
-  static async open(debian: 12 | 13 = 12): Promise<Site> {
+  /** By default the disks have Debian 12 with the package installed, and its file in /root. With a number they have only that Debian. */
+  static async open(debian?: 12 | 13): Promise<Site> {
     if (!existsSync(join(CACHE, "made-by"))) throw new LabError("run scripts/prepare-systemd.sh first");
     const host = await Host.start({ name: "site", asUser: false, mounts: SET_UP });
     const [, own = ""] = /^0::(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8")) ?? [];
-    return new Site(host, join(own, `systole-site-${host.pid}`), join(CACHE, `debian-${debian}`));
+    const layers = debian === undefined ? ["installed", "debian-12"] : [`debian-${debian}`];
+    return new Site(
+      host,
+      join(own, `systole-site-${host.pid}`),
+      layers.map((name) => join(CACHE, name)).join(":"),
+    );
   }
 
   /** Boots a new machine. The first has 192.0.2.1 on eth0, the second 192.0.2.2, and so on. */

@@ -1,6 +1,6 @@
 // `systole update` takes a serving cluster of `init` and `join` from the package of ae89503 to this one.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
+import { builtPackage } from "../lab/linux-package.js";
 import { releasedDebianPackage } from "../released/released-program.js";
 import { bootThree, explainFailures, type Three } from "./guide.js";
 import { Site, type Machine } from "./site.js";
@@ -21,11 +21,11 @@ async function findingsOn(machine: Machine): Promise<readonly string[]> {
 
 beforeAll(async () => {
   const released = await releasedDebianPackage("ae89503");
-  const deb = makePackage("deb");
-  site = await Site.open();
-  all = await bootThree(site, deb);
+  const deb = builtPackage("deb");
+  site = await Site.open(12);
+  all = await bootThree(site);
   for (const machine of all) {
-    await machine.must("mv systole_*.deb new.deb");
+    await machine.must(`mv ${await machine.receive(deb)} new.deb`);
     await writePages(machine);
     await machine.install(released, "nginx");
   }

@@ -1,6 +1,6 @@
 // A cluster of two, on machines without Node.js, and then its upgrades and reboots in front of visitors.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { makePackage } from "../lab/linux-package.js";
+import { builtPackage } from "../lab/linux-package.js";
 import { Site } from "./site.js";
 import { healthy, RUNTIME, runtimesOf, startWebCluster, type WebCluster } from "./web-cluster.js";
 
@@ -17,7 +17,7 @@ let cluster: WebCluster;
 
 beforeAll(async () => {
   site = await Site.open();
-  cluster = await startWebCluster(site, makePackage("deb"));
+  cluster = await startWebCluster(site, builtPackage("deb"));
 });
 
 afterAll(() => site.close());

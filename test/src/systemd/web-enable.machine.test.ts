@@ -1,7 +1,6 @@
 // `systole web enable` as docs/page.md describes it, in a cluster that `init` and `join` have made. The tests build on each other.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
-import { makePackage } from "../lab/linux-package.js";
 import { bootThree, explainFailures, type Three } from "./guide.js";
 import { PATIENCE } from "./pair.js";
 import { type Machine, Site } from "./site.js";
@@ -70,12 +69,11 @@ async function expectNoPage(machine: Machine): Promise<void> {
 }
 
 beforeAll(async () => {
-  const deb = makePackage("deb");
   site = await Site.open();
-  [alpha, bravo, charlie] = all = await bootThree(site, deb);
+  [alpha, bravo, charlie] = all = await bootThree(site);
   await Promise.all(
     all.map(async (machine) => {
-      await machine.install(deb, "nginx", "openssl");
+      await machine.install("nginx", "openssl");
       await writePages(machine);
     }),
   );

@@ -76,13 +76,13 @@ export interface HarmlessCluster {
 }
 
 /** With two nodes the third machine is their witness. */
-export async function formCluster(site: Site, deb: string, count: 2 | 3): Promise<HarmlessCluster> {
-  const all = await bootThree(site, deb);
+export async function formCluster(site: Site, count: 2 | 3): Promise<HarmlessCluster> {
+  const all = await bootThree(site);
   const [[alpha, , charlie], nodes] = [all, all.slice(0, count)];
   site.host.spawn([process.execPath, BACKEND, "192.0.2.100", String(BACKEND_PORT)], "ignore", {
     SYSTOLE_KEY: KEY,
   });
-  await Promise.all(all.map((machine) => machine.must("apt-get -y install ./systole_*.deb nginx nftables")));
+  await Promise.all(all.map((machine) => machine.must("apt-get -y install nginx")));
   await Promise.all(nodes.map(installServices));
   await alpha.must(`systole init --cluster web --preset vm --address ${ADDRESS} --no-start`);
   await edit(alpha, (file) => ({

@@ -1,0 +1,111 @@
+// `npm run verify` repeats exactly the jobs that a change can affect. It runs here in a small repository, whose jobs are shell commands.
+import { execFileSync, spawnSync } from "node:child_process";
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { labAbility } from "../lab-kit/requirements.js";
+import { ROOT } from "./linux-package.js";
+
+const JOBS = {
+  page: "cat docs/one.md",
+  list: "ls docs",
+  module: "cat core/dist/alone.js",
+  // As a daemon does it: in namespaces of its own, and without the environment of the test.
+  daemon: "env -i unshare --mount --pid --fork /bin/cat daemon/dist/bundle/lazy.cjs",
+  package: "cat build/systole_1.deb",
+  unknown: "cat test/dist/generated.json",
+  probe: "cat examples/site/index.html; test ! -e examples/site/broken",
+};
+const MODULES = {
+  files: {
+    "daemon/dist/bundle/lazy.cjs": ["daemon/dist/lazy.js"],
+    "daemon/dist/bundle/other.cjs": ["daemon/dist/other.js"],
+  },
+  imports: { "daemon/dist/lazy.js": ["core/dist/constant.js"] },
+};
+const EMPTY = `package.json docs/one.md docs/two.md examples/site/index.html test/src/kit.ts core/src/alone.test.ts
+core/src/alone.ts core/src/constant.ts daemon/src/lazy.ts daemon/src/other.ts
+core/dist/alone.js daemon/dist/bundle/lazy.cjs build/systole_1.deb test/dist/generated.json`;
+
+let repository: string;
+const git = (...args: string[]) => execFileSync("git", args, { cwd: repository });
+
+function write(path: string, text = "{}\n") {
+  mkdirSync(dirname(join(repository, path)), { recursive: true });
+  writeFileSync(join(repository, path), text);
+}
+
+function verify(args: string[], env = {}) {
+  const options = { cwd: repository, encoding: "utf8", env: { PATH: process.env.PATH, ...env } } as const;
+  return spawnSync(process.execPath, ["scripts/verify.mjs", ...args], options);
+}
+
+const due = () =>
+  [...verify(["--status"]).stdout.matchAll(/^ {2}(\w+)$/gm)].map(([, name]) => name).toSorted();
+
+describe.runIf(labAbility().kind === "root" || process.env.CI === "true")("verify", () => {
+  beforeAll(() => {
+    repository = mkdtempSync(join(tmpdir(), "systole-verify-"));
+    for (const path of EMPTY.split(/\s/)) write(path);
+    for (const path of ["scripts/tests", "scripts/verify.mjs", ".gitignore"])
+      cpSync(join(ROOT, path), join(repository, path), { recursive: true });
+    const jobs = Object.entries(JOBS).map(([name, line]) => ({
+      part: "all",
+      name,
+      needs: [],
+      command: ["sh", "-c", line],
+    }));
+    write(
+      "scripts/tests/parts.mjs",
+      `export const [BUILD, OTHER_LINE, JOBS] = ${JSON.stringify(["true", "24", jobs])};`,
+    );
+    write("scripts/node-runtime.mjs", "console.log(process.execPath);");
+    write("daemon/dist/bundle/modules.json", JSON.stringify([MODULES]));
+    git("init", "-q");
+    git("add", "--all");
+    expect(verify([]).status).toBe(0);
+  });
+  afterEach(() => void [git("checkout", "-q", "."), git("clean", "-qfd")]);
+  afterAll(() => rmSync(repository, { recursive: true }));
+
+  it.each([
+    ["docs/one.md", ["page"]],
+    ["docs/two.md", []],
+    ["docs/new.md", ["list"]],
+    ["docs/guides/new.md", ["list"]],
+    ["core/src/alone.test.ts", []],
+    ["test/src/kit.ts", []],
+    ["core/src/alone.ts", ["module", "package"]],
+    ["core/src/constant.ts", ["daemon", "package"]],
+    ["daemon/src/lazy.ts", ["daemon", "package"]],
+    ["daemon/src/other.ts", ["package"]],
+    ["examples/site/broken", ["package", "probe"]],
+    ["package.json", ["daemon", "list", "module", "package", "page", "probe"]],
+  ])("after a change of %s repeats %j, and the job whose inputs are unknown", (path, expected) => {
+    write(path, '{ "changed": true }\n');
+    expect(due()).toEqual([...expected, "unknown"]);
+  });
+
+  it("says why, and takes a result again when the change is undone", () => {
+    rmSync(join(repository, "docs/one.md"));
+    expect(verify(["--status", "page"])).toMatchObject({
+      status: 1,
+      stdout: expect.stringContaining("because docs/one.md was removed:\n  page\n"),
+    });
+    git("checkout", "-q", ".");
+    expect(verify(["--status"]).status).toBe(0);
+  });
+
+  it("does not take a result that ran with another setting", () => {
+    appendFileSync(join(repository, "docs/one.md"), "more");
+    expect(verify(["page"], { SYSTOLE_SEEDS: "7" }).status).toBe(0);
+    expect(verify(["--status", "page"]).stdout).toContain("because it ran with SYSTOLE_SEEDS=7");
+  });
+
+  it("runs a failed job again", () => {
+    write("examples/site/broken");
+    expect(verify(["probe"]).status).toBe(1);
+    expect(verify(["--status", "probe"]).stdout).toContain("because it has failed");
+  });
+});

@@ -1,0 +1,41 @@
+// Which jobs of `npm test` and `npm run verify` run at the same time.
+import { setImmediate as turn } from "node:timers/promises";
+import { expect, it } from "vitest";
+
+const { Pool } = await import(new URL("../../../scripts/tests/pool.mjs", import.meta.url).href);
+
+/** Adds jobs, written as NAME:SECONDS:WEIGHT, to a pool of two cores. One without a weight only computes. */
+function poolOf(jobs: string) {
+  const [pool, ends] = [new Pool(2), new Map<string | undefined, (value?: unknown) => void>()];
+  for (const [name, seconds, weight] of jobs.split(" ").map((job) => job.split(":"))) {
+    const entry = {
+      name,
+      seconds: Number(seconds),
+      weight: Number(weight ?? 1),
+      computes: weight === undefined,
+    };
+    void pool.run(entry, () => new Promise((end) => ends.set(name, end)));
+  }
+  return async (...ended: string[]) => {
+    for (const name of ended) ends.get(name)?.();
+    await turn();
+    return [...pool.running].map(({ name }) => name).join(" ");
+  };
+}
+
+it("starts the longest labs that fit into their share, and fills the rest with a job that computes", async () => {
+  const runningAfter = poolOf("short:1:0.2 sim:5 lives:9 heavy:8:1.2 long:9:0.9 light:7:0.5");
+  expect(await runningAfter()).toBe("long light lives");
+  expect(await runningAfter("long", "lives")).toBe("light short sim");
+  expect(await runningAfter("light", "short")).toBe("sim heavy");
+});
+
+it("gives each core a job that computes when the labs have ended", async () => {
+  expect(await poolOf("one:3 two:2 three:1")()).toBe("one two");
+});
+
+it("starts nothing beside a lab that needs the whole machine", async () => {
+  const runningAfter = poolOf("busy:9:Infinity lab:1:0.2 sim:5");
+  expect(await runningAfter()).toBe("busy");
+  expect(await runningAfter("busy")).toBe("lab sim");
+});
