@@ -66,7 +66,7 @@ export type {
   FencingOfNode,
   NodeTest,
 } from "./runtime/fencing/node-fencing.js";
-export { isFragment } from "./message/index.js";
+export { isFragment, isWide } from "./message/index.js";
 export { Framing, mayReach, type Carrier, type FramingInit, type Opened } from "./runtime/framing.js";
 export type { Counters } from "./runtime/media.js";
 export { messageCodec, specOf } from "./runtime/node-parts.js";

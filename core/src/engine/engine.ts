@@ -266,13 +266,14 @@ class ComposedEngine implements Engine {
   }
 
   private nodes(): readonly NodeView[] {
-    const { names } = this.transfers.older;
+    const { older } = this.transfers;
     const nodes = this.init.membership.view();
-    if (names.length === 0 && this.arbiter === undefined) return nodes;
+    if (this.arbiter === undefined && !nodes.some(({ name }) => older.sendsOnlyLatin1(name))) return nodes;
     return nodes.map((node) => {
       // No medium of the nodes reaches an arbiter.
       if (node.name === this.arbiter) return { ...node, kind: "arbiter", links: [] };
-      return names.includes(node.name) ? { ...node, older: true } : node;
+      if (!older.sendsOnlyLatin1(node.name)) return node;
+      return { ...node, onlyLatin1: true, ...(older.names.includes(node.name) && { older: true }) };
     });
   }
 

@@ -123,7 +123,7 @@ export function attempt<Value>(read: () => Value): { readonly value: Value } | {
   }
 }
 
-/** JSON in printable ASCII, because fields of messages are byte strings, and some media carry them as lines. */
+/** JSON in printable ASCII, which every release parses, and whose length is its size on each medium. */
 export function asciiJson(value: unknown): string {
   return JSON.stringify(value).replaceAll(
     /[\x7f-\uffff]/g,

@@ -1,22 +1,79 @@
-// Converts between bytes and byte strings, in which each character is one byte. TextDecoder cannot do this, because its latin1 is windows-1252.
-import { SystoleError } from "../ports/index.js";
+// Byte strings, in which each character is one byte, and their conversion from and to text. The fields of a `Message` hold text, and a frame holds
+// bytes. Only this module makes a `ByteString`, and `ByteWriter` takes no other string.
+import { parsedJson } from "../ports/index.js";
+
+declare const BYTES: unique symbol;
+
+/** A string whose characters are all at most U+00FF. */
+export type ByteString = string & { readonly [BYTES]: true };
 
 const CHUNK_BYTES = 4096;
 const SHORT_BYTES = 16;
+const WIDE = /[\u0100-\uffff]/g;
+/** Begins a text that is written as a string of JSON. */
+const ESCAPED = "json:";
 
-/** Returns the bytes from `start` to `end` as a byte string. */
-export function bytesToText(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  if (end - start <= SHORT_BYTES) {
-    let text = "";
-    for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] ?? 0);
-    return text;
-  }
+/** Whether the text has a character beyond U+00FF. */
+export function isWide(text: string): boolean {
+  return text.search(WIDE) >= 0;
+}
+
+/** JSON in which the characters beyond U+00FF are escaped. Every release parses it. */
+export function byteJson(value: unknown): ByteString {
+  return JSON.stringify(value).replaceAll(
+    WIDE,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  ) as ByteString;
+}
+
+/**
+ * Latin-1, as in every release, or `ESCAPED` and JSON for a text that Latin-1 cannot hold or that would be read as another one. `decodeText` is the
+ * inverse in both directions: each text arrives as it was sent, and a received message is written with the bytes that were signed.
+ */
+export function encodeText(text: string): ByteString {
+  return (needsEscape(text) ? ESCAPED + byteJson(text) : text) as ByteString;
+}
+
+/** The text of the bytes from `start` to `end`. */
+export function decodeText(bytes: Uint8Array, start: number, end: number): string {
+  const written = byteStringOf(bytes, start, end);
+  return escapedIn(written) ?? written;
+}
+
+function needsEscape(text: string): boolean {
+  return isWide(text) || escapedIn(text) !== undefined;
+}
+
+/** Undefined: `encodeText` writes no other text like this. Each level of escapes doubles the backslashes, which bounds the recursion. */
+function escapedIn(written: string): string | undefined {
+  if (!written.startsWith(ESCAPED)) return undefined;
+  const text = parsedJson(written.slice(ESCAPED.length));
+  const isCanonical = typeof text === "string" && ESCAPED + byteJson(text) === written;
+  return isCanonical && needsEscape(text) ? text : undefined;
+}
+
+/** For heartbeat, which compares the bytes of a field with those of its files. */
+export function utf8Of(text: string): ByteString {
+  return byteStringOf(new TextEncoder().encode(text));
+}
+
+/** The bytes from `start` to `end`. TextDecoder cannot do this, because its latin1 is windows-1252. */
+export function byteStringOf(bytes: Uint8Array, start = 0, end = bytes.length): ByteString {
   let text = "";
+  if (end - start <= SHORT_BYTES) {
+    for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] ?? 0);
+    return text as ByteString;
+  }
   for (let at = start; at < end; at += CHUNK_BYTES) {
     const chunk = bytes.subarray(at, Math.min(end, at + CHUNK_BYTES));
     text += String.fromCharCode.apply(null, chunk as unknown as number[]);
   }
-  return text;
+  return text as ByteString;
+}
+
+/** A template whose values must be byte strings or numbers. Its own characters must be ASCII. */
+export function joined(parts: TemplateStringsArray, ...values: readonly (ByteString | number)[]): ByteString {
+  return parts.reduce((text, part, index) => `${text}${values[index - 1]}${part}`) as ByteString;
 }
 
 /** Copies the bytes from `start` to `end`. `slice` of a Buffer would share them. */
@@ -49,21 +106,11 @@ export class ByteWriter {
     this.#length += bytes.length;
   }
 
-  /** Writes a byte string. Throws `MESSAGE_INVALID` for a character that is not a byte. */
-  text(text: string): void {
+  write(text: ByteString): void {
     this.#reserve(text.length);
     const bytes = this.#bytes;
     const start = this.#length;
-    for (let index = 0; index < text.length; index += 1) {
-      const code = text.charCodeAt(index);
-      if (code > 255) {
-        throw new SystoleError(
-          "MESSAGE_INVALID",
-          `A text of a message holds the character U+${code.toString(16)}; texts are byte strings, encode it as UTF-8 bytes first.`,
-        );
-      }
-      bytes[start + index] = code;
-    }
+    for (let index = 0; index < text.length; index += 1) bytes[start + index] = text.charCodeAt(index);
     this.#length += text.length;
   }
 
@@ -74,13 +121,7 @@ export class ByteWriter {
 
   /** Replaces every byte `from` that was written at or after `start` by `to`. */
   replaceFrom(start: number, from: number, to: number): void {
-    for (
-      let at = this.#bytes.indexOf(from, start);
-      at >= 0 && at < this.#length;
-      at = this.#bytes.indexOf(from, at + 1)
-    ) {
-      this.#bytes[at] = to;
-    }
+    for (let at = start; at < this.#length; at += 1) if (this.#bytes[at] === from) this.#bytes[at] = to;
   }
 
   #reserve(more: number): void {

@@ -1,7 +1,7 @@
 // Decodes frames from the network: locates the fields and the signature, verifies the signature, and only then reads the fields. Invalid bytes lead
 // to a result with a reason, never to an exception.
 import type { Authenticator, Message, RefusalReason } from "../ports/index.js";
-import { bytesToText, standsAt } from "./byte-strings.js";
+import { byteStringOf, standsAt } from "./byte-strings.js";
 import { SIGNATURE_FIELD } from "./field-rules.js";
 import {
   MAX_FRAME_BYTES,
@@ -160,7 +160,7 @@ function trailerEnvelope(body: Body, end: number): Envelope | DecodeReason {
   const problem = trailer.next();
   if (problem !== undefined) return problem;
   if (trailer.end - trailer.start > MAX_SIGNATURE_BYTES) return "malformed-field";
-  return { body, signed: bytes.subarray(0, end), signature: bytesToText(bytes, trailer.start, trailer.end) };
+  return { body, signed: bytes.subarray(0, end), signature: byteStringOf(bytes, trailer.start, trailer.end) };
 }
 
 /** The line `auth` signs all other lines in their order. */
@@ -182,7 +182,7 @@ function lineEnvelope(body: Body, layout: StringLayout): Envelope | DecodeReason
     if (signature !== undefined) return "repeated-signature";
     const valueStart = start + SIGNATURE_LINE.length;
     if (newline - valueStart > MAX_SIGNATURE_BYTES) return "malformed-field";
-    signature = bytesToText(bytes, valueStart, newline);
+    signature = byteStringOf(bytes, valueStart, newline);
   }
   if (signature === undefined) return "no-signature";
   return { body, signed: signed.subarray(0, length), signature };

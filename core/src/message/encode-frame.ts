@@ -3,7 +3,7 @@ import { deflate } from "#compression-libraries";
 import { SystoleError, textField, type Authenticator, type Field, type Message } from "../ports/index.js";
 import { ALGORITHM_FIELD, hasStringForm, invalid, PAYLOAD_FIELD, SIGNATURE_FIELD } from "./field-rules.js";
 import { MAX_FRAME_BYTES, MAX_UNCOMPRESSED_BYTES } from "./frame-limits.js";
-import { encodeNetstring, netstringOf } from "./netstring-form.js";
+import { encodeNetstring, netstringOf, writeList } from "./netstring-form.js";
 import { encodeString, signedLines } from "./string-form.js";
 
 export interface PackOptions {
@@ -113,8 +113,7 @@ export function sealFrame(message: Message, authenticator: Authenticator, option
   const bare = withoutSignature(message);
   const inner = options.innerSignature && hasStringForm(bare);
   const writer = netstringOf(inner ? withSignature(bare, authenticator) : bare);
-  const signature = authenticator.sign(writer.written());
-  writer.text(`${signature.length}:${signature},`);
+  writeList(writer, [authenticator.sign(writer.written())]);
   return bounded(writer.written());
 }
 

@@ -1,6 +1,6 @@
 // Rules that both forms of a message share: the digits of field types, valid names, and size limits.
 import { SystoleError, type Field, type FieldType, type Message } from "../ports/index.js";
-import { bytesToText } from "./byte-strings.js";
+import { type ByteString, byteStringOf, encodeText, joined } from "./byte-strings.js";
 import { MAX_DEPTH, MAX_NAME_BYTES, MAX_PIECES, PieceBudget, type DecodeReason } from "./frame-limits.js";
 
 /** Name of the field with the inner signature, which does not cover this field. */
@@ -10,15 +10,8 @@ export const PAYLOAD_FIELD = "_compressed_payload";
 /** The algorithm of compressed content: `zlib` or `bz2`. */
 export const ALGORITHM_FIELD = "_compression_algorithm";
 
+/** The index of a type is its digit. */
 const TYPES: readonly FieldType[] = ["string", "binary", "struct", "list", "compressed", "uncompressed"];
-const CODES: Readonly<Record<FieldType, string>> = {
-  string: "0",
-  binary: "1",
-  struct: "2",
-  list: "3",
-  compressed: "4",
-  uncompressed: "5",
-};
 
 const DIGIT_ZERO = 0x30;
 const DIGIT_NINE = 0x39;
@@ -33,9 +26,9 @@ export interface FieldHead {
   readonly valueStart: number;
 }
 
-/** The prefix of a name, for example `(1)`. */
-export function typePrefix(field: Field): string {
-  return `(${CODES[field.type]})`;
+/** What precedes the value, for example `(1)srcuuid=`. */
+export function typedName({ type, name }: Field): ByteString {
+  return joined`(${TYPES.indexOf(type)})${encodeText(name)}=`;
 }
 
 /** Reads the type `(<digit>)` at this position. */
@@ -65,7 +58,7 @@ export function readName(
   }
   if (equals === end) return "malformed-field";
   if (equals === limit || equals === at || bytes[at] === OPEN) return "malformed-name";
-  return { name: bytesToText(bytes, at, equals), type, valueStart: equals + 1 };
+  return { name: byteStringOf(bytes, at, equals), type, valueStart: equals + 1 };
 }
 
 /** Whether both forms can represent the name without ambiguity. */

@@ -1,4 +1,5 @@
 /** Encoding, decoding and signing of messages. Pure functions. @packageDocumentation */
+export { byteJson, type ByteString, isWide, utf8Of } from "./byte-strings.js";
 export {
   decodeFrame,
   decodeMessage,

@@ -1,8 +1,8 @@
 // Encodes and decodes the netstring form of a message (`###` … `%%%`). Decoding has two steps: locating the fields by their lengths, and reading
 // them. The signature is checked in between, so that no content is interpreted before that.
 import type { Field, Message } from "../ports/index.js";
-import { bytesToText, ByteWriter, copyBytes, standsAt } from "./byte-strings.js";
-import { assertEncodable, readName, readTypePrefix, typePrefix } from "./field-rules.js";
+import { ByteWriter, copyBytes, decodeText, encodeText, joined, standsAt } from "./byte-strings.js";
+import { assertEncodable, readName, readTypePrefix, typedName } from "./field-rules.js";
 import { MAX_DEPTH, MAX_LENGTH_DIGITS, type DecodeReason, type PieceBudget } from "./frame-limits.js";
 
 const DIGIT_ZERO = 0x30;
@@ -73,17 +73,17 @@ export function readList(
     if (!budget.take()) return "too-many-fields";
     const problem = cursor.next();
     if (problem !== undefined) return problem;
-    items.push(bytesToText(bytes, cursor.start, cursor.end));
+    items.push(decodeText(bytes, cursor.start, cursor.end));
   }
   return items;
 }
 
 export function writeList(writer: ByteWriter, items: readonly string[]): void {
-  for (const item of items) writer.text(`${item.length}:${item},`);
+  for (const item of items.map(encodeText)) writer.write(joined`${item.length}:${item},`);
 }
 
-export const NETSTRING_START = "###\n";
-const NETSTRING_END = "%%%\n";
+export const NETSTRING_START = joined`###\n`;
+const NETSTRING_END = joined`%%%\n`;
 
 /** The positions of a message's parts. Nothing is interpreted yet. */
 export interface NetstringLayout {
@@ -143,7 +143,7 @@ function readField(
   const { name, valueStart } = head;
   switch (type) {
     case "string":
-      return { name, type, value: bytesToText(bytes, valueStart, end) };
+      return { name, type, value: decodeText(bytes, valueStart, end) };
     case "binary":
     case "compressed":
       return { name, type, value: copyBytes(bytes, valueStart, end) };
@@ -177,7 +177,7 @@ function readNested(
 
 /**
  * Returns the netstring form without a signature, which is what a trailer signs. Throws `MESSAGE_INVALID` for a message that no receiver would
- * accept: with an invalid field name, too much nesting, too many fields, or a text that is not a byte string.
+ * accept: with an invalid field name, too much nesting, or too many fields.
  */
 export function encodeNetstring(message: Message): Uint8Array {
   return netstringOf(message).written();
@@ -192,21 +192,22 @@ export function netstringOf(message: Message): ByteWriter {
 }
 
 function writeMessage(writer: ByteWriter, message: Message): void {
-  writer.text(NETSTRING_START);
+  writer.write(NETSTRING_START);
   for (const field of message.fields) writeField(writer, field);
-  writer.text(NETSTRING_END);
+  writer.write(NETSTRING_END);
 }
 
 function writeField(writer: ByteWriter, field: Field): void {
-  const head = `${typePrefix(field)}${field.name}=`;
+  const head = typedName(field);
   if (field.type === "string") {
-    writer.text(`${head.length + field.value.length}:${head}${field.value},`);
+    const value = encodeText(field.value);
+    writer.write(joined`${head.length + value.length}:${head}${value},`);
     return;
   }
   const value = valueBytes(field);
-  writer.text(`${head.length + value.length}:${head}`);
+  writer.write(joined`${head.length + value.length}:${head}`);
   writer.bytes(value);
-  writer.text(",");
+  writer.write(joined`,`);
 }
 
 function valueBytes(field: Exclude<Field, { type: "string" }>): Uint8Array {

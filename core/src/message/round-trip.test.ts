@@ -190,12 +190,11 @@ describe("an encoder", () => {
     }
   });
 
-  it("refuses texts that are not byte strings, and messages beyond a limit, but accepts those at the limit", () => {
+  it("refuses messages beyond a limit, but accepts those at the limit", () => {
     const many = (pieces: number): Message => ({
       fields: [{ name: "l", type: "list", value: Array.from({ length: pieces - 1 }, () => "") }],
     });
     for (const encode of [encodeNetstring, encodeString]) {
-      expect(codeOf(() => encode(textMessage({ a: "\u0100" })))).toBe("MESSAGE_INVALID");
       expect(codeOf(() => encode(nest(MAX_DEPTH + 1)))).toBe("MESSAGE_INVALID");
       expect(codeOf(() => encode(many(MAX_PIECES + 1)))).toBe("MESSAGE_INVALID");
       expect(decodeMessage(encode(nest(MAX_DEPTH)))).toMatchObject({ message: nest(MAX_DEPTH) });

@@ -2,21 +2,21 @@
 // signature. Decoding has two steps, locating the lines and reading them, with the verification of the signature in between. Only canonical lines are
 // accepted, so encoding a decoded message results in the same lines.
 import type { Field, Message } from "../ports/index.js";
-import { bytesToText, ByteWriter, standsAt } from "./byte-strings.js";
+import { ByteWriter, decodeText, encodeText, joined, standsAt } from "./byte-strings.js";
 import {
   assertEncodable,
   invalid,
   readName,
   readTypePrefix,
   SIGNATURE_FIELD,
-  typePrefix,
+  typedName,
   type FieldHead,
 } from "./field-rules.js";
 import type { DecodeReason, PieceBudget } from "./frame-limits.js";
 import { readList, writeList } from "./netstring-form.js";
 
-export const STRING_START = ">>>\n";
-const STRING_END = "<<<\n";
+export const STRING_START = joined`>>>\n`;
+const STRING_END = joined`<<<\n`;
 const NEWLINE = 0x0a;
 
 /** Represents a newline in a text. */
@@ -110,10 +110,11 @@ function readHead(bytes: Uint8Array, start: number, end: number): FieldHead | De
 }
 
 function readText(bytes: Uint8Array, start: number, end: number): string {
-  const text = bytesToText(bytes, start, end);
-  return text.includes(String.fromCharCode(TEXT_NEWLINE))
-    ? text.replaceAll(String.fromCharCode(TEXT_NEWLINE), "\n")
-    : text;
+  const line = bytes.subarray(start, end);
+  const value = line.includes(TEXT_NEWLINE)
+    ? line.map((byte) => (byte === TEXT_NEWLINE ? NEWLINE : byte))
+    : line;
+  return decodeText(value, 0, value.length);
 }
 
 /** A nested message must be complete and fill its line. */
@@ -134,8 +135,6 @@ function readNested(
   if (typeof layout === "string") return layout;
   return layout.end === child.length ? readLines(child, layout, depth, budget) : "malformed-field";
 }
-
-const TEXT_NEWLINE_CHARACTER = String.fromCharCode(TEXT_NEWLINE);
 
 /**
  * Returns the string form of a message, including its `auth` field if there is one. A newline in a text becomes 0x13, so a 0x13 is decoded as a
@@ -160,22 +159,22 @@ export function signedLines(message: Message): Uint8Array {
 }
 
 function writeMessage(writer: ByteWriter, message: Message, depth: number): void {
-  writer.text(STRING_START);
+  writer.write(STRING_START);
   for (const field of message.fields) writeLine(writer, field, depth);
-  writer.text(STRING_END);
+  writer.write(STRING_END);
 }
 
 function writeLine(writer: ByteWriter, field: Field, depth: number): void {
-  if (field.type === "string") {
-    writer.text(`${field.name}=${field.value.replaceAll("\n", TEXT_NEWLINE_CHARACTER)}\n`);
-    return;
-  }
-  writer.text(`${typePrefix(field)}${field.name}=`);
+  writer.write(field.type === "string" ? joined`${encodeText(field.name)}=` : typedName(field));
   const start = writer.length;
   switch (field.type) {
+    case "string":
+      writer.write(encodeText(field.value));
+      writer.replaceFrom(start, NEWLINE, TEXT_NEWLINE);
+      break;
     case "binary":
     case "compressed":
-      writer.text(encodeBase64(field.value));
+      writer.write(encodeText(encodeBase64(field.value)));
       break;
     case "list":
       writeList(writer, field.value);
@@ -189,7 +188,7 @@ function writeLine(writer: ByteWriter, field: Field, depth: number): void {
         `The field "${field.name}" waits for compression and has no string form; send a netstring.`,
       );
   }
-  writer.text("\n");
+  writer.write(joined`\n`);
 }
 
 function writeNested(writer: ByteWriter, child: Message, depth: number): void {
@@ -217,7 +216,7 @@ export function armouredBytes(length: number): number {
 /** A sealed frame as lines of text, for serial lines, where the last line marks the end of a frame. */
 export function armour(frame: Uint8Array): Uint8Array {
   const writer = new ByteWriter();
-  writer.text(`${ARMOUR_START}${encodeBase64(frame)}${ARMOUR_END}`);
+  writer.write(encodeText(`${ARMOUR_START}${encodeBase64(frame)}${ARMOUR_END}`));
   return writer.written();
 }
 

@@ -35,6 +35,8 @@ export interface NodeView {
   readonly site?: string;
   /** Set by the engine: the node runs heartbeat, or Systole 1.0 or earlier, and needs every message in one frame. */
   readonly older?: true;
+  /** Set by the engine: the node was last heard with heartbeat, or Systole 1.1 or earlier, which cannot send a character beyond U+00FF. */
+  readonly onlyLatin1?: true;
 }
 
 /** An operator's change to the list of nodes, or to the weight or site of a node. */

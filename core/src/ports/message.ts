@@ -2,8 +2,9 @@
 import { token, type Token } from "./plugin.js";
 
 /**
- * A field of a message. Text is a byte string: each character is one byte (0..255), so that any bytes can be represented. `struct` and `uncompressed`
- * contain a message, `list` contains byte strings, `compressed` contains the compressed bytes.
+ * A field of a message. `string` and `list` contain any text. A text with no character beyond U+00FF travels as one byte for each character, and so
+ * can stand for bytes; heartbeat, and Systole before 1.2, understand only such texts. `struct` and `uncompressed` contain a message, `compressed`
+ * contains the compressed bytes.
  */
 export type Field =
   | { readonly name: string; readonly type: "string"; readonly value: string }

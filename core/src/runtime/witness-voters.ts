@@ -6,7 +6,7 @@ import { calledWitness, type WitnessAnswer, type WitnessCall } from "../engine/c
 import { RECORD_LIMITS } from "../engine/limits.js";
 import { asciiJson, text as readText } from "../engine/read-json.js";
 import { voterId } from "../engine/record/voters.js";
-import { bytesToText } from "../message/byte-strings.js";
+import { byteStringOf } from "../message/byte-strings.js";
 import { type Clock, parsedJson, type WitnessRegister } from "../ports/index.js";
 import { boundedCall, reasonOf } from "./plugin-call.js";
 import { through } from "./byte-streams.js";
@@ -94,7 +94,7 @@ async function encrypted(value: unknown, key: Key): Promise<string> {
     new CompressionStream("gzip"),
   );
   const sealed = new Uint8Array(await crypto.subtle.encrypt({ name: "AES-GCM", iv }, key, packed));
-  return btoa(bytesToText(iv) + bytesToText(sealed));
+  return btoa(byteStringOf(iv) + byteStringOf(sealed));
 }
 
 async function decrypted(text: string, key: Key): Promise<unknown> {

@@ -1,4 +1,5 @@
 // Runs the operator's shell commands, and records which resources are started, because commands alone cannot tell.
+import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -72,6 +73,9 @@ export class Shell {
   }
 }
 
+/** A file name has at most 255 bytes. */
+const LONGEST_FILE_STEM = 255 - ".state".length;
+
 /** One word for each started resource, in a file, so that the next daemon can adopt or stop the resource. */
 export class StateFiles {
   /** By path: what a full disk has not taken. */
@@ -101,6 +105,9 @@ export class StateFiles {
   }
 
   private path({ name }: ResourceSpec): string {
-    return join(this.directory, `${encodeURIComponent(name)}.state`);
+    // `encodeURIComponent` throws at half of a surrogate pair, and writes up to twelve bytes for a character.
+    const encoded = encodeURIComponent(name.replaceAll(/\p{Cs}/gu, "\ufffd"));
+    const fits = encoded.length <= LONGEST_FILE_STEM;
+    return join(this.directory, `${fits ? encoded : createHash("sha256").update(name).digest("hex")}.state`);
   }
 }

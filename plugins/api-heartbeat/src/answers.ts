@@ -32,8 +32,10 @@ export function answer(request: string, fields: readonly Field[]): Message {
   return { fields: [text("t", "hbapi-resp"), text("reqtype", request), ...fields] };
 }
 
+/** A client knows only bytes, so it gets UTF-8 for a text that Latin-1 cannot hold. */
 export function text(name: string, value: string): Field {
-  return { name, type: "string", value };
+  const isLatin1 = !/[\u0100-\uffff]/.test(value);
+  return { name, type: "string", value: isLatin1 ? value : Buffer.from(value).toString("latin1") };
 }
 
 export function success(request: string, ...fields: readonly Field[]): Message {

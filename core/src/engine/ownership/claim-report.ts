@@ -1,5 +1,6 @@
 // Claims and the report that carries them. A claim says which node owns a group. Nodes merge claims by taking the highest one, so they agree in the
 // end even if messages are lost, repeated or reordered.
+import { byteJson, type ByteString } from "../../message/index.js";
 import {
   type GroupCause,
   isRecord,
@@ -139,15 +140,15 @@ export function runsThere({ state }: GroupReport): boolean {
 }
 
 /** With very many groups the reasons are left out. */
-export function encodeReport(report: NodeReport): string {
+export function encodeReport(report: NodeReport): ByteString {
   const text = encode(report, true);
   return text.length <= LIMITS.reportBytes ? text : encode(report, false);
 }
 
 /** What every status message says in place of the report: the nodes that this one does not hear, which may have to stop their groups in time. */
-export function encodeBrief({ unheard = [] }: NodeReport): string {
-  const text = JSON.stringify({ v: BRIEF_VERSION, unheard });
-  return text.length <= LIMITS.briefBytes ? text : JSON.stringify({ v: BRIEF_VERSION });
+export function encodeBrief({ unheard = [] }: NodeReport): ByteString {
+  const text = byteJson({ v: BRIEF_VERSION, unheard });
+  return text.length <= LIMITS.briefBytes ? text : byteJson({ v: BRIEF_VERSION });
 }
 
 /** The names that `encodeBrief` has written. Undefined: the message has none. */
@@ -194,7 +195,7 @@ function sameItems<Item>(one: readonly Item[], other: readonly Item[]): boolean 
   return one.length === other.length && one.every((item, index) => item === other[index]);
 }
 
-function encode(report: NodeReport, withReasons: boolean): string {
+function encode(report: NodeReport, withReasons: boolean): ByteString {
   const groups = [...report.groups].map(([key, group]) => [
     key,
     group.claim.epoch,
@@ -211,8 +212,8 @@ function encode(report: NodeReport, withReasons: boolean): string {
   const missing = unheard.length === 0 ? {} : { unheard };
   const left = givesWayTo.length === 0 ? {} : { givesWayTo };
   const next = moves.size === 0 ? {} : { moves: [...moves] };
-  // `JSON.stringify` leaves out undefined fields.
-  return JSON.stringify({
+  // JSON leaves out undefined fields.
+  return byteJson({
     v: REPORT_VERSION,
     ready,
     pings,
@@ -338,9 +339,9 @@ function reasonIn(text: string, sent: unknown): Reason {
   return { cause, about, text };
 }
 
-// Text fields of a message must not have control characters.
+/** Another node shows the text as a part of one line. */
 function printable(text: string): string {
-  return text.replaceAll(/[^\x20-\x7e]/g, " ").slice(0, LONGEST_REASON);
+  return text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, " ").slice(0, LONGEST_REASON);
 }
 
 function isText(value: unknown): value is string {

@@ -32,6 +32,16 @@ describe("a node's report", () => {
     expect(decodeReport(textMessage({ [REPORT_FIELD]: encodeReport(report) }))).toEqual(report);
   });
 
+  it("keeps names and reasons in any script, with one byte for each character", () => {
+    const claim = { epoch: 1, owner: "a" };
+    const why = because("together", ["größe", "支付"], "with 支付");
+    const group = { claim, state: "stopped", ...FAILED, why, reason: "brak pliku żółw 🐢" } as const;
+    const wide = { ready: true, pings: 0, groups: new Map([["płatności", group]]) };
+    const text = encodeReport(wide);
+    expect(Buffer.from(text, "latin1").toString("latin1")).toBe(text);
+    expect(decodeReport(textMessage({ [REPORT_FIELD]: text }))).toEqual(wide);
+  });
+
   it("has reasons without control characters, cut to a maximum length", () => {
     const reason = `line\n\u0000${"x".repeat(5000)}`;
     const groups = new Map([

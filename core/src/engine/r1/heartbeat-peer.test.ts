@@ -239,6 +239,23 @@ describe("auto_failback legacy", () => {
     expect(peer.machine.view()).toMatchObject({ stable: true, holds: "local" });
   });
 
+  test("groups have the names that heartbeat has read as bytes", () => {
+    const [own, foreign] = ["żółw", "größe"].map((key) => Buffer.from(key).toString("latin1"));
+    const groups = [group("größe", "alpha"), group("żółw", "bravo")];
+    const peer = new HeartbeatPeer({ failback: "legacy", groups });
+    peer.input({ kind: "self.active" });
+    expect(peer.heard()).toEqual([`ip-request ${own}`]);
+    peer.says({ t: "ip-request-resp", ipaddr: `${own}`, weown: "no", ok: "OK" });
+    peer.says({ t: "shutdone", st: "dead" });
+    expect([...peer.running].toSorted()).toEqual(["größe", "żółw"]);
+    peer.becomes("dead", "silent");
+    peer.heard();
+    peer.restarts();
+    peer.says({ t: "ip-request", ipaddr: `${foreign}` });
+    expect([...peer.running]).toEqual(["żółw"]);
+    expect(peer.heard()).toEqual([`ip-request-resp ${foreign} yes`]);
+  });
+
   test("an unanswered request is repeated, and the groups of a dead peer are taken over", () => {
     const peer = new HeartbeatPeer({ failback: "legacy" });
     peer.input({ kind: "self.active" });

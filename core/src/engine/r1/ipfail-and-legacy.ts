@@ -1,6 +1,7 @@
 // Two parts of heartbeat's protocol. First `ipfail`: the groups move to the node that reaches more ping nodes, in coordination with the `ipfail`
 // program of a heartbeat peer (5.3).
 import { eventEffect } from "../../events/index.js";
+import { utf8Of } from "../../message/index.js";
 import type { GroupSet, NodeState } from "../../ports/index.js";
 import { activePeer, dropAcquisitions, enqueue, isLegacy, isSettled, type R1Context, send } from "./work.js";
 import {
@@ -99,20 +100,27 @@ export function requestOwn(ctx: R1Context): void {
   }
 }
 
+/** heartbeat names a group by the bytes in its haresources, which are UTF-8 or Latin-1. */
+function keyOf({ init }: R1Context, written: string): string {
+  return init.groups.find(({ key }) => utf8Of(key) === written)?.key ?? written;
+}
+
 /** A peer requests a group. It is stopped if it runs here, and then the peer is told. */
-export function peerRequestsGroup(ctx: R1Context, from: string, key: string): void {
+export function peerRequestsGroup(ctx: R1Context, from: string, written: string): void {
   const { state } = ctx;
   if (state.phase === "init" || state.phase === "shutdown") return;
+  const key = keyOf(ctx, written);
   const running = state.groups.get(key);
   const mayRun = running !== undefined && running !== "stopped";
   const queued = state.jobs.some((job) => job.keys.includes(key) || job.busy === key);
   // The answer to an earlier request may be on its way, so no planned start may start the group again.
   dropAcquisitions(ctx, [key]);
-  if (mayRun || queued) enqueue(ctx, "release", [key], { kind: "ip-answer", key, to: from });
-  else send(ctx, ipAnswerMessage(key, false), from);
+  if (mayRun || queued) enqueue(ctx, "release", [key], { kind: "ip-answer", key: written, to: from });
+  else send(ctx, ipAnswerMessage(written, false), from);
 }
 
-export function peerAnsweredRequest(ctx: R1Context, from: string, key: string, ok: boolean): void {
+export function peerAnsweredRequest(ctx: R1Context, from: string, written: string, ok: boolean): void {
+  const key = keyOf(ctx, written);
   if (!ctx.state.ipRequests.has(key)) return;
   if (!ok) return void ctx.out.push(eventEffect("r1.ip-request-refused", { peer: from, group: key }));
   ctx.state.ipRequests.delete(key);

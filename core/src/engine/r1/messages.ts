@@ -1,4 +1,5 @@
 // Messages of the R1 protocol: encoding in heartbeat's order of fields, and decoding.
+import { isWide, utf8Of } from "../../message/index.js";
 import { type GroupSet, type GroupSpec, type Message, textField, textMessage } from "../../ports/index.js";
 
 export type StonithResult = "OK" | "bad" | "n_stnth" | "unneeded";
@@ -65,10 +66,14 @@ export const askMessage = (set: GroupSet, info: AskInfo): Message =>
 
 export const takeoverMessage = (set: GroupSet): Message => textMessage({ t: "hb_takeover", rsc_hold: set });
 
-export const ipRequestMessage = (key: string): Message => textMessage({ t: "ip-request", ipaddr: key });
+/** A key that Latin-1 cannot hold was read as UTF-8, and heartbeat knows it by those bytes. */
+const written = (key: string): string => (isWide(key) ? utf8Of(key) : key);
+
+export const ipRequestMessage = (key: string): Message =>
+  textMessage({ t: "ip-request", ipaddr: written(key) });
 
 export const ipAnswerMessage = (key: string, weOwn: boolean): Message =>
-  textMessage({ t: "ip-request-resp", ipaddr: key, weown: weOwn ? "yes" : "no", ok: "OK" });
+  textMessage({ t: "ip-request-resp", ipaddr: written(key), weown: weOwn ? "yes" : "no", ok: "OK" });
 
 export const shutdoneMessage = (): Message => textMessage({ t: "shutdone", st: "dead" });
 

@@ -1,4 +1,5 @@
 // The messages of a transfer. docs/wire.md describes them. Pieces and requests are not numbered, because the receiver repeats its request.
+import { byteJson, type ByteString } from "../../message/index.js";
 import { type Message, textField, textMessage } from "../../ports/index.js";
 import { TRANSFER_LIMITS } from "../limits.js";
 import { hex, numberField } from "../membership/outbox.js";
@@ -77,10 +78,10 @@ export function readTransferMessage(message: Message): TransferMessage | undefin
   return { kind: "piece", series, piece: { version, base, index: third, count, data } };
 }
 
-/** The text of a message, or of published fields. Undefined: it has a field that is not text. */
-export function textOf({ fields }: Message): string | undefined {
+/** The text of a message, or of published fields, with one byte for each character so that a piece fits its datagram. Undefined: it has a field that is not text. */
+export function textOf({ fields }: Message): ByteString | undefined {
   if (fields.some(({ type }) => type !== "string")) return undefined;
-  return JSON.stringify(fields.map(({ name, value }) => [name, value]));
+  return byteJson(fields.map(({ name, value }) => [name, value]));
 }
 
 /** The reverse of `textOf`. Undefined: the text is something else. */

@@ -1,4 +1,5 @@
 // The note of a copy in the store of its node.
+import { checksum } from "../../engine/record/record-keeper.js";
 import type { Note } from "../../engine/replication/facts.js";
 import { readNote } from "../../engine/replication/read.js";
 import { NO_BALLOT } from "../../engine/replication/sync-set.js";
@@ -25,6 +26,10 @@ export function permitCopy(store: Store, resource: string): Promise<void> {
   return saveNote(store, resource, { ballot: NO_BALLOT, replacing: "copy" });
 }
 
+/** The longest name that a store takes. */
+const LONGEST_NAME = 100;
+
 function nameOf(resource: string): string {
-  return `replica-${resource.replaceAll(/[^a-z0-9]/g, (one) => `-${one.charCodeAt(0).toString(16)}-`)}`;
+  const name = `replica-${resource.replaceAll(/[^a-z0-9]/g, (one) => `-${one.charCodeAt(0).toString(16)}-`)}`;
+  return name.length <= LONGEST_NAME ? name : `${name.slice(0, LONGEST_NAME - 10)}-${checksum(resource)}`;
 }

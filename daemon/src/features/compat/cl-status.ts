@@ -5,6 +5,7 @@ import { ApiClient } from "@systole/api-heartbeat/client";
 import { messageCodec } from "@systole/core";
 import { textField, type Message, waitFor } from "@systole/core/ports";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
+import { decode } from "../../node/config/config-file.js";
 
 interface OldOptions {
   /** Known options that were given, in order; those with a value are in `values`. */
@@ -99,7 +100,7 @@ function nodeProperty(
         asking.printStderr(unknownNode);
         return OLD_EXIT.wrongUse;
       }
-      const value = textField(answer, field) ?? "";
+      const value = decodedField(answer, field) ?? "";
       asking.print(human(asking) ? sentence(node, value) : value);
       return request === "nodestatus" && value === "dead" ? OLD_EXIT.normalFailure : OLD_EXIT.ok;
     },
@@ -227,7 +228,7 @@ const SUB_COMMANDS: Readonly<Record<string, SubCommand>> = {
         return OLD_EXIT.wrongUse;
       }
       const answer = await first(asking, "getparm", { pname: name });
-      const value = answer === undefined ? undefined : textField(answer, "pvalue");
+      const value = answer === undefined ? undefined : decodedField(answer, "pvalue");
       if (value === undefined) {
         refused(asking, `Cannot get parameter ${name}'s value`, "");
         return OLD_EXIT.normalFailure;
@@ -350,4 +351,10 @@ function notSignedOn(
     printError("REASON: hb_api_signon: Can't initiate connection to heartbeat");
   }
   return OLD_EXIT.normalFailure;
+}
+
+/** The API answers with bytes, which are UTF-8 or Latin-1 like those of a file. */
+function decodedField(answer: Message, name: string): string | undefined {
+  const bytes = textField(answer, name);
+  return bytes && decode(Buffer.from(bytes, "latin1")).text;
 }

@@ -106,6 +106,28 @@ describe("systole simulate with requested faults", () => {
     expect(acts[0]?.groups[0]?.unservedMs).toBeLessThan(20_000);
   });
 
+  it.each([
+    ["rules of placement", PLACED],
+    ["the home rule", PLACED.replace(/^ {2}proxy:.*\n/m, "").replace(", bravo, charlie]", "]")],
+    ["swim", PLACED.replace("plugins: [", "membership: swim\nplugins: [{ use: membership-swim }, ")],
+  ])("fails over groups with names in any script, with %s", async (_, yaml) => {
+    const names = ["größe", "płatności", "shop–db", "支付".repeat(60), "🚀", "\ud800"];
+    const groups = names.map(
+      (name, index) =>
+        `  ${JSON.stringify(name)}: { resources: [192.0.2.${20 + index}/24/eth0], prefer: [master] }\n`,
+    );
+    const files = { "ha.cf": undefined, haresources: undefined, authkeys: undefined, "cluster.key": "key\n" };
+    const { acts } = await json(
+      { ...files, "systole.yaml": yaml + groups.join("") },
+      { steps: ["power-off master"] },
+    );
+    expect(acts.map(({ settled }) => settled)).toEqual([true, true]);
+    const served = acts[0]?.groups.filter(
+      ({ servedBy }) => servedBy.length === 1 && servedBy[0] !== "master",
+    );
+    expect(served?.length).toBeGreaterThan(names.length);
+  });
+
   it("assumes the attributes that are given", async () => {
     const yaml = PLACED.replace("prefer: [master, bravo, charlie]", "rules: [{ score: up }]");
     const whole = { "ha.cf": undefined, authkeys: undefined, haresources: undefined, "cluster.key": "key\n" };

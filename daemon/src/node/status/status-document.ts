@@ -56,7 +56,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument {
 // `Omit` names the fields of a view that the document leaves out.
 
 function nodeFields(
-  node: Omit<NodeView, "heardAtMs" | "uuid" | "older">,
+  node: Omit<NodeView, "heardAtMs" | "uuid" | "older" | "onlyLatin1">,
   { keys, lateBeats, silences, sendsFrom, policy }: ClusterStatus,
 ) {
   const watchdog: Omit<WatchdogView, "node"> | undefined = policy.watchdogs?.find(
