@@ -1,10 +1,8 @@
 // Composes the cluster from the model: loads its plugins, creates and starts it, with the watchdog and the programs that accompany it.
 import { randomBytes } from "node:crypto";
 import {
-  blueprintOf,
   createCluster,
   predecessorOf,
-  type Blueprint,
   type Cluster,
   type ClusterEnd,
   type ClusterModel,
@@ -13,14 +11,7 @@ import {
 } from "@systole/core";
 import { isOfPlugin } from "@systole/core/events";
 import { FileStore, NodeClock, NodeProcesses, NodeSelf } from "@systole/core/node";
-import {
-  loggerOf,
-  SystoleError,
-  type Clock,
-  type Logger,
-  type OperatorRequest,
-  type Plugin,
-} from "@systole/core/ports";
+import { loggerOf, type Clock, type Logger, type OperatorRequest, type Plugin } from "@systole/core/ports";
 import { requestProblem } from "@systole/sdk/node";
 import { EXIT_CODES } from "../kit/exit-codes.js";
 import { watchByPidfd } from "../kit/pidfd.js";
@@ -38,12 +29,7 @@ import { Watchdog } from "./host/watchdog.js";
 import type { Journal } from "./journal/journal.js";
 import { JournalWatcher } from "./journal/journal-watcher.js";
 import { journalDirectory } from "./journal/read-journal.js";
-import {
-  loadPlugins,
-  type KnownPlugins,
-  type LoadedPlugin,
-  type LoadedPlugins,
-} from "./plugins/load-plugins.js";
+import { loadEveryPlugin, type KnownPlugins, type LoadedPlugin } from "./plugins/load-plugins.js";
 import type { PluginGuard } from "./plugins/plugin-guard.js";
 import { AskedChecks, type KeptPlace } from "./status/asked-checks.js";
 import { ReplicationWatch } from "./status/replication-watch.js";
@@ -74,7 +60,7 @@ export interface ComposeOptions {
 /** Resolves when every part has started. Throws a `SystoleError` otherwise, with nothing left open. */
 export async function composeCluster(model: ClusterModel, options: ComposeOptions): Promise<ClusterHandle> {
   const known: KnownPlugins = new Map();
-  const { loaded, model: named } = await pluginsOf(model, known);
+  const { loaded, model: named } = await loadEveryPlugin(model, known);
   options.guard?.watch(loaded);
   const plugins = loaded.map(({ plugin }) => plugin);
   const clock = new NodeClock();
@@ -109,7 +95,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       silences: silencesOf(cluster, model, clock.nowMs()),
     });
     const reconfigure: ClusterHandle["reconfigure"] = async (next, agreed) => {
-      const { loaded: all, model: withNames } = await pluginsOf(next, known);
+      const { loaded: all, model: withNames } = await loadEveryPlugin(next, known);
       await cluster.reconfigure(
         withoutSettings(withNames),
         all.map(({ plugin }) => plugin),
@@ -125,24 +111,6 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
     companions.abandon();
     throw error;
   }
-}
-
-/** The node for a simulation: composed as by `composeCluster`, but never started. Throws a `SystoleError`. */
-export async function composeBlueprint(model: ClusterModel): Promise<Blueprint> {
-  const { loaded, model: named } = await pluginsOf(model);
-  return blueprintOf(
-    named,
-    loaded.map(({ plugin }) => plugin),
-  );
-}
-
-/** Throws `PLUGIN_MISSING` when one of them cannot be loaded. */
-async function pluginsOf(model: ClusterModel, known?: KnownPlugins): Promise<LoadedPlugins> {
-  const plugins = await loadPlugins(model, known);
-  const { problems } = plugins;
-  if (problems.length > 0)
-    throw new SystoleError("PLUGIN_MISSING", problems.join("\n"), { details: { problems } });
-  return plugins;
 }
 
 const AWAITS_PEERS =

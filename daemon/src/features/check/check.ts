@@ -3,6 +3,7 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { paint, type Output, type Terminal, wideTable, jsonText, type Row } from "../../kit/terminal.js";
 import { plannedMoves, type PlannedMove } from "../../node/config/handover.js";
 import type { Machine } from "../../node/config/local-machine.js";
+import { untypableNames } from "../../node/config/names.js";
 import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config/problem.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
@@ -63,6 +64,7 @@ export async function check(options: CheckOptions, terminal: Terminal, machine?:
   const problems = [
     ...loaded.problems,
     ...(await refusals(loaded, options.haDir)),
+    ...untypableNames(loaded),
     ...riskWarnings(loaded),
     ...(isHere
       ? [

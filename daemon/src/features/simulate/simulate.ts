@@ -1,11 +1,11 @@
 // `systole simulate`: runs this machine's configuration on a virtual clock, with the faults that were asked for or with random ones.
 import { performance } from "node:perf_hooks";
-import type { Blueprint, ClusterModel, PluginUse } from "@systole/core";
+import type { Blueprint, ClusterModel } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import { USERS } from "@systole/sim";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { type Output, type Terminal, jsonText } from "../../kit/terminal.js";
-import { composeBlueprint } from "../../node/compose.js";
+import { composeBlueprint } from "../../node/plugins/lone-providers.js";
 import { loadConfig } from "../../node/config/load-config.js";
 import type { Machine } from "../../node/config/local-machine.js";
 import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config/problem.js";
@@ -201,13 +201,13 @@ export async function readConfiguration(
     const loaded = name === model.self ? own : load(name, true);
     if (loaded.model === undefined) return { ok: false, problems: loaded.problems, sources };
     const assumed = withAttributes(loaded.model, options.attribute ?? []);
-    nodes.push({ model: assumed, blueprint: await composeBlueprint(signing(assumed)) });
+    nodes.push({ model: assumed, blueprint: await composeBlueprint(assumed) });
   }
   const [first, ...others] = nodes;
   if (first === undefined) return { ok: false, problems, sources };
   if (model.arbiter !== undefined) {
     const ofArbiter = { ...first.model, self: model.arbiter.name };
-    others.push({ model: ofArbiter, blueprint: await composeBlueprint(signing(ofArbiter)) });
+    others.push({ model: ofArbiter, blueprint: await composeBlueprint(ofArbiter) });
   }
   return { ok: true, nodes: [first, ...others], signs: model.providers.authenticator !== undefined };
 }
@@ -234,16 +234,4 @@ function nothingToDo({ model, resourcesPath }: LoadedConfig): readonly Problem[]
     "there is no group, and so nothing to simulate; write a line such as `NODE 192.0.2.10/24/eth0 nginx`";
   problems.error(WHOLE_FILE, "haresources.no-resource", message);
   return problems.found;
-}
-
-/** With sealed frames the simulator signs instead, because it has no secret keys of other nodes. */
-function signing(model: ClusterModel): ClusterModel {
-  if (model.providers.authenticator !== undefined) return model;
-  const keys = [{ index: 1, method: "sha1", key: "a key of the simulator alone" }];
-  const use: PluginUse = { use: "auth-classic", with: { sign: 1, keys } };
-  return {
-    ...model,
-    plugins: [...model.plugins, use],
-    providers: { ...model.providers, authenticator: "classic" },
-  };
 }

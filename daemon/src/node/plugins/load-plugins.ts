@@ -7,7 +7,7 @@ import {
   type ClusterModel,
   type PluginUse,
 } from "@systole/core";
-import { errorText } from "@systole/core/errors";
+import { errorText, SystoleError } from "@systole/core/errors";
 import type { Plugin } from "@systole/core/ports";
 import type { PluginSupervisor } from "./hosting/plugin-supervisor.js";
 import { IMPORT_TIMEOUT_MS, importDefault, importPlugin } from "./import-plugin.js";
@@ -251,4 +251,13 @@ function nextBreaking(major: number, minor: number | undefined, patch: number | 
 
 function compare(one: Version, other: Version): number {
   return one[0] - other[0] || one[1] - other[1] || one[2] - other[2];
+}
+
+/** Like `loadPlugins`, but throws `PLUGIN_MISSING` when a plugin cannot be loaded. */
+export async function loadEveryPlugin(model: ClusterModel, known?: KnownPlugins): Promise<LoadedPlugins> {
+  const plugins = await loadPlugins(model, known);
+  const { problems } = plugins;
+  if (problems.length > 0)
+    throw new SystoleError("PLUGIN_MISSING", problems.join("\n"), { details: { problems } });
+  return plugins;
 }

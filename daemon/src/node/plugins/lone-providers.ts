@@ -1,5 +1,7 @@
-// Creates the agents, checks and quorums of a configuration outside its daemon, to ask them questions.
+// Creates the agents, checks, quorums and engine of a configuration outside its daemon, to ask them questions.
 import {
+  type Blueprint,
+  blueprintOf,
   type ClusterModel,
   composeAlone,
   type ComposedPlugins,
@@ -7,9 +9,10 @@ import {
   agentsAlone,
   inspectComposition,
   type PluginEntry,
+  type PluginUse,
 } from "@systole/core";
 import { Check, Cloud, errorText, Quorum, type ResourceAgent } from "@systole/core/ports";
-import { builtInPlugin, loadPlugin, loadPlugins } from "./load-plugins.js";
+import { builtInPlugin, loadEveryPlugin, loadPlugin, loadPlugins } from "./load-plugins.js";
 import { loneServices } from "./lone-services.js";
 
 async function pluginsOf(model: ClusterModel): Promise<readonly PluginEntry[]> {
@@ -86,6 +89,47 @@ export async function quorumProblem(
       errorText,
     )
   );
+}
+
+/** The node for a simulation: composed as by `composeCluster`, but never started. Throws a `SystoleError`. */
+export async function composeBlueprint(model: ClusterModel): Promise<Blueprint> {
+  const { loaded, model: named } = await loadEveryPlugin(signing(model));
+  return blueprintOf(
+    named,
+    loaded.map(({ plugin }) => plugin),
+  );
+}
+
+/** With sealed frames the simulator signs instead, because it has no secret keys of other nodes. */
+function signing(model: ClusterModel): ClusterModel {
+  if (model.providers.authenticator !== undefined) return model;
+  const keys = [{ index: 1, method: "sha1", key: "a key of the simulator alone" }];
+  const use: PluginUse = { use: "auth-classic", with: { sign: 1, keys } };
+  return {
+    ...model,
+    plugins: [...model.plugins, use],
+    providers: { ...model.providers, authenticator: "classic" },
+  };
+}
+
+/**
+ * Runs a throw-away engine at its start and after its wait for peers, and encodes what it sends. Returns the error that this throws, if any. Plugins
+ * that cannot be created here are no error, because the other checks report those that matter.
+ */
+export async function failureOnTrial(model: ClusterModel): Promise<string | undefined> {
+  const blueprint = await composeBlueprint(model).catch(() => undefined);
+  if (blueprint === undefined) return undefined;
+  try {
+    const engine = blueprint.engine({ generation: 1, seed: 1, policy: undefined, nodes: undefined });
+    const framing = blueprint.framing();
+    for (const atMs of [0, model.timings.initialDeadMs + 1])
+      for (const effect of engine.step({ kind: "tick" }, atMs, atMs))
+        if (effect.kind === "frame.send") framing.frames(effect.message, blueprint.carriers);
+    engine.view();
+    return undefined;
+  } catch (error) {
+    return errorText(error);
+  }
 }
 
 async function compositionOf(model: ClusterModel): Promise<Parameters<typeof composeAlone>[1]> {

@@ -12,6 +12,7 @@ import type { NodeView, SealMode } from "@systole/core/ports";
 import type { GivenFile } from "../config/config-file.js";
 import type { EffectiveValue } from "../config/effective-values.js";
 import { withoutSettings } from "../config/feature-settings.js";
+import { namesForNewerNodes } from "../config/names.js";
 import { Problems, WHOLE_FILE, type Position, type Problem } from "../config/problem.js";
 import type { GoodConfig, LoadedConfig, LoadOptions } from "../config/read-config.js";
 import type { UsableKeys } from "../config/signing-keys.js";
@@ -177,7 +178,7 @@ export function needsRestart(
 /** What prevents the change in the present state of the cluster. */
 export function obstaclesInCluster(
   { settingsPath, resourcesPath, change }: Pick<Examined, "settingsPath" | "resourcesPath" | "change">,
-  running: Pick<ClusterModel, "nodes" | "arbiter">,
+  running: Pick<ClusterModel, "nodes" | "arbiter" | "groups">,
   handle: Pick<ClusterHandle, "status">,
 ): readonly Problem[] {
   if (change === undefined || !changesSomething(change)) return [];
@@ -213,7 +214,11 @@ export function obstaclesInCluster(
       "change.needs-restart",
       `only ${living.length} of ${model.nodes.length} nodes would run, which is no majority; add one node, start it, and then add the next`,
     );
-  return [...inResources.found, ...inSettings.found];
+  return [
+    ...inResources.found,
+    ...namesForNewerNodes(running, model, nodes, resourcesPath),
+    ...inSettings.found,
+  ];
 }
 
 const OTHER_ARBITER =

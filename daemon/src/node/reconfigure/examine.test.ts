@@ -1,4 +1,6 @@
 // Tests that a configuration is refused if a running resource would be stopped and could not start again.
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { makeWholeDirectory, type HaDirectory } from "../../testkit/seed-files.js";
 import { loadConfig } from "../config/load-config.js";
@@ -57,4 +59,28 @@ it("refuses a file whose access rules `apply` would drop", { timeout: 60_000 }, 
   made = makeWholeDirectory(placed);
   expect(await severityOf(placed, "yaml.contradiction")).toEqual([]);
   expect(await severityOf(`${placed}security: { mode: off }\n`, "yaml.contradiction")).toEqual(["error"]);
+});
+
+/** A policy that cannot run a group named `fatal`. */
+const FRAGILE = `import { definePlugin, ResourcePolicy } from "@systole/sdk";
+const create = ({ groups }) => ({
+  step() { if (groups.some(({ key }) => key === "fatal")) throw new Error("a defect"); return []; },
+  deadline: () => Infinity,
+  violations: () => [],
+  view: () => ({ stable: true, groups: [] }),
+});
+export default definePlugin({ name: "fragile", version: "1.0.0", runtimes: ["node"],
+  register(host) { host.provide(ResourcePolicy, "fragile", { inject: [], create: () => ({ create }) }); } });
+`;
+
+it("refuses a configuration with which the engine throws", { timeout: 60_000 }, async () => {
+  const plugin = join(made.path, "fragile");
+  mkdirSync(plugin);
+  writeFileSync(join(plugin, "index.js"), FRAGILE);
+  const manifest = { type: "module", peerDependencies: { "@systole/sdk": "^1.0.0" } };
+  writeFileSync(join(plugin, "package.json"), JSON.stringify(manifest));
+  const adding = (name: string): string =>
+    `policy: fragile\nplugins: [{ use: ./fragile }]\n${FILE}  ${name}: { resources: [127.0.9.2/8/lo], prefer: [master] }\n`;
+  expect(await severityOf(adding("płatności"), "change.trial-failed")).toEqual([]);
+  expect(await severityOf(adding("fatal"), "change.trial-failed")).toEqual(["error"]);
 });

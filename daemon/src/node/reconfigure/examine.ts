@@ -6,6 +6,7 @@ import { isSameResource, predecessors, specOf } from "@systole/core";
 import { SystoleError, errorText } from "@systole/core/ports";
 import { ConfigFile, readConfigFile, type GivenFile } from "../config/config-file.js";
 import { thisMachine, type Machine } from "../config/local-machine.js";
+import { namesIn, untypableNames } from "../config/names.js";
 import { hasErrors, Problems, WHOLE_FILE, type Parsed, type Problem } from "../config/problem.js";
 import {
   isGood,
@@ -18,10 +19,12 @@ import {
 } from "../config/read-config.js";
 import { keysOf, readAuthKeys, type UsableKeys } from "../config/signing-keys.js";
 import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
+import { failureOnTrial } from "../plugins/lone-providers.js";
 import { refusals, reloadedResources, unfitResources } from "../plugins/plugin-problems.js";
 import { pluginsWithNewCode } from "./changed-code.js";
 import {
   BY_KEYS,
+  changesSomething,
   needsRestart,
   READ_AT_START,
   runningBy,
@@ -218,13 +221,29 @@ async function examined(
   const problems = [
     ...loaded.problems,
     ...(await refusals(loaded, options.haDirectory)),
+    ...(isAgreed ? [] : untypableNames(loaded, namesIn(running.model))),
     ...(machine === undefined ? await unfit(loaded, running, isForAll === true || isUndo === true) : []),
   ].map(isAgreed ? (problem) => problem : endangering(loaded, running));
   const keys = readKeys(options.haDirectory, file, parsed);
   const common = { keys, settingsPath: loaded.settingsPath, resourcesPath: loaded.resourcesPath, problems };
   if (hasErrors(problems) || !isGood(loaded)) return common;
   const reloaded = machine === undefined ? await reloadedResources(running.model, loaded.model) : [];
-  return { ...common, change: changeTo(loaded, running, reloaded) };
+  const change = changeTo(loaded, running, reloaded);
+  // All nodes have the same engine, so the one that proposes a change tries it.
+  const failed = isForAll !== true && changesSomething(change) ? await trial(loaded) : [];
+  return failed.length > 0 ? { ...common, problems: [...problems, ...failed] } : { ...common, change };
+}
+
+/** A configuration with which the engine fails would take out every node, and leave none to undo it. */
+async function trial({ model, settingsPath }: GoodConfig): Promise<readonly Problem[]> {
+  const [failure, problems] = [await failureOnTrial(model), new Problems(settingsPath)];
+  if (failure !== undefined)
+    problems.error(
+      WHOLE_FILE,
+      "change.trial-failed",
+      `a trial of this configuration has failed, so no node could run with it: ${failure}; report this to the authors of Systole, or of the plugin that provides the policy`,
+    );
+  return problems.found;
 }
 
 /** A resource that cannot run prevents the change only if the change would restart it. `isHurried`: the others are not asked, because a backend may be slow. */

@@ -1,0 +1,52 @@
+// The names of groups and resources may be in any script. These are the exceptions.
+import { type ClusterModel, firstOnes, isWide } from "@systole/core";
+import type { NodeView } from "@systole/core/ports";
+import { type Problem, Problems, WHOLE_FILE } from "./problem.js";
+import type { LoadedConfig } from "./read-config.js";
+
+/** Control characters, and halves of surrogate pairs. Only an escape of YAML writes them. */
+const UNTYPABLE = /[\p{Cc}\p{Cs}]/u;
+
+/** The names of the groups and of their resources. */
+export function namesIn({ groups }: Pick<ClusterModel, "groups">): ReadonlySet<string> {
+  return new Set(groups.flatMap(({ key, resources }) => [key, ...resources.map(({ name }) => name)]));
+}
+
+/** Names that no command could be given. A daemon starts with them, and `known` ones pass, so that a cluster that has one can rename it. */
+export function untypableNames(
+  { draft, resourcesPath, resourcePlaces, keyPlace }: LoadedConfig,
+  known: ReadonlySet<string> = new Set(),
+): readonly Problem[] {
+  const problems = new Problems(resourcesPath);
+  for (const name of namesIn(draft ?? { groups: [] })) {
+    const code = UNTYPABLE.exec(name)?.[0].charCodeAt(0);
+    if (code === undefined || known.has(name)) continue;
+    const character = `U+${code.toString(16).toUpperCase().padStart(4, "0")}`;
+    problems.error(
+      resourcePlaces.get(name) ?? keyPlace("groups", name),
+      "name.invalid",
+      `the name ${JSON.stringify(name)} contains ${character}, which is not a printable character; delete it`,
+    );
+  }
+  return problems.found;
+}
+
+/** New names with which a node of an earlier release would leave the cluster. */
+export function namesForNewerNodes(
+  running: Pick<ClusterModel, "groups">,
+  next: Pick<ClusterModel, "groups" | "nodes">,
+  nodes: readonly NodeView[],
+  path: string,
+): readonly Problem[] {
+  const older = nodes.filter(({ name, onlyLatin1 }) => onlyLatin1 && next.nodes.includes(name));
+  const known = namesIn(running);
+  const wide = [...namesIn(next)].find((name) => isWide(name) && !known.has(name));
+  const problems = new Problems(path);
+  if (wide !== undefined && older.length > 0)
+    problems.error(
+      WHOLE_FILE,
+      "name.needs-upgrade",
+      `the name ${wide} has a character outside Latin-1, which Systole before 1.2 cannot send; upgrade ${firstOnes(older.map(({ name }) => name)).join(", ")} first, or choose another name`,
+    );
+  return problems.found;
+}
