@@ -14,7 +14,8 @@ const { buildVersion, packageVersions } = (await import(join(ROOT, "scripts/vers
   packageVersions: (version: string, runtime: string) => Record<"deb" | "rpm", string>;
 };
 
-const SHELL = `commit() { git add -A; GIT_COMMITTER_DATE=$1T00:00:00Z git -c user.name=a -c user.email=a@example.org commit -qm a --allow-empty; }
+const SHELL = `commit() { git add -A; GIT_COMMITTER_DATE=$1T00:00:00Z git -c user.name=a -c user.email=a@example.org commit -qm a -m "$2" --allow-empty; }
+release() { git add -A; commit $1 "Release-Tree: $(git write-tree)"; }
 version() { echo '{ "version": "'$1'" }' > package.json; }`;
 /** Each step, and the version after it without the hash. */
 const HISTORY = [
@@ -22,11 +23,12 @@ const HISTORY = [
   ["touch -d 2000-01-01Z new", "1.1.0-dev.20010101000000.modified"],
   ["echo b > a; touch -d 2001-01-02Z a", "1.1.0-dev.20010102000000.modified"],
   ["rm a; touch -d 2001-01-03Z .", "1.1.0-dev.20010103000000.modified"],
-  ["commit 2001-01-10; git tag before", "1.1.0-dev.20010110000000"],
-  ["version 1.1.0; commit 2001-02-01; git tag v1.1.0", "1.1.0"],
+  ["commit 2001-01-10; git branch before", "1.1.0-dev.20010110000000"],
+  ["version 1.1.0; release 2001-02-01; git branch released", "1.1.0"],
   ["touch -d 2001-02-02Z a", "1.1.1-dev.20010202000000.modified"],
-  ["commit 2001-02-03; git tag after", "1.1.1-dev.20010203000000"],
-  ["version 1.1.1; commit 2001-03-01; git tag v1.1.1", "1.1.1"],
+  ['commit 2001-02-03 "$(git log -1 --format=%b)"; git branch copied', "1.1.1-dev.20010203000000"],
+  ["commit 2001-02-04; git tag v1.1.0; git branch after", "1.1.1-dev.20010204000000"],
+  ["version 1.1.1; release 2001-03-01", "1.1.1"],
   ["version 1.10.0-dev; commit 2001-03-02", "1.10.0-dev.20010302000000"],
 ] as const;
 
@@ -62,10 +64,24 @@ it("names commits, uncommitted changes and releases", () => {
   );
 });
 
-it.each(["before", "v1.1.0", "after"])("is the same in a shallow clone and an archive of %s", (tag) => {
-  const version = versions[HISTORY.findIndex(([script]) => script.endsWith(tag))];
-  expect(versionAfter(`git clone -q --depth 1 -b ${tag} "file://$PWD" c${tag}`, `c${tag}`)).toBe(version);
-  expect(versionAfter(`git archive --prefix a${tag}/ ${tag} | tar -x`, `a${tag}`)).toBe(version);
+it.each(["before", "released", "copied", "after"])(
+  "is the same in a shallow clone and an archive of %s",
+  (branch) => {
+    const version = versions[HISTORY.findIndex(([script]) => script.endsWith(branch))];
+    expect(versionAfter(`git clone -q --depth 1 -b ${branch} "file://$PWD" c${branch}`, `c${branch}`)).toBe(
+      version,
+    );
+    expect(versionAfter(`git archive --prefix a${branch}/ ${branch} | tar -x`, `a${branch}`)).toBe(version);
+  },
+);
+
+it.each([
+  ["mkdir -p dist build empty; touch dist/a build/a package.json", /^1\.1\.0$/],
+  ["echo more >> new; touch -d 2000-01-01Z new", /^1\.1\.1-dev\..*\.modified$/],
+  ["rm new", /^1\.1\.1-dev\..*\.modified$/],
+])("of the archive of a release after `%s` matches %s", (script, version) => {
+  const unpack = "rm -rf edited; git archive --prefix edited/ released | tar -x; cd edited";
+  expect(versionAfter(`${unpack}; ${script}`, "edited")).toMatch(version);
 });
 
 it("is the time of the newest source in a copy without git", () => {
