@@ -1,6 +1,9 @@
 // The contract between a plugin and the host: tokens that identify ports, and the definition with which a plugin declares its providers. The host
 // creates, starts and stops the providers.
 
+/** Version of this SDK, which is that of the release that has it. The host checks it before it runs any code of a plugin. */
+export const SDK_VERSION: string = "1.2.0";
+
 /**
  * Identifies a port at run time, where its interface does not exist. It has the same name as the interface. `id` is a `Symbol.for` key, so tokens of
  * two copies of the SDK in one process are equal.

@@ -170,8 +170,8 @@ function strangerProblem(candidate: unknown, position: number): PluginProblem {
   };
 }
 
-/** The version of the SDK that this host supports. A test compares it with the versions of the packages. */
-export const HOST_SDK_VERSION = "1.0.0";
+/** The version of the SDK that this host supports. */
+export const HOST_SDK_VERSION: string = ports.SDK_VERSION;
 
 /** The SDK before version 1. Version 1 has all of it, so plugins that were built with it still run. */
 export const EARLIER_SDK_VERSION = "0.1.0";

@@ -21,6 +21,7 @@ const COMMITS = {
   "1.0.0": "c15ba62cb8d8e9fcc052fca00564e5c25d395b0d",
   /** It also calls itself 1.0.0. */
   ae89503: "ae89503d8d7a138c0429b0f07d8a463f255edfa9",
+  "1.1.0": "83fadaa2f543a557f70c68f8c50a69e8dcd13d2c",
 } as const;
 export type Release = keyof typeof COMMITS;
 export const RELEASES = Object.keys(COMMITS) as readonly Release[];

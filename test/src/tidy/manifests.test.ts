@@ -50,10 +50,15 @@ describe("package.json files", () => {
     expect(inexact).toEqual([]);
   });
 
-  it("of the workspaces have the version of the SDK, which does not change with each build", () => {
-    const host = /HOST_SDK_VERSION = "([^"]+)"/.exec(textOf("core/src/runtime/check-plugins.ts"))?.[1];
-    const versions = new Set([host, ...packages.map(({ json }) => json["version"])]);
-    expect([...versions]).toEqual([SDK_VERSION]);
+  it("of the workspaces have the version of the SDK, which is that of the program without -dev", () => {
+    const required = manifests.flatMap(({ json }) =>
+      Object.entries(dependencies(json)).flatMap(([name, version]) =>
+        name.startsWith("@systole/") ? version : [],
+      ),
+    );
+    const program = String(root?.json["version"]).replace(/-dev$/, "");
+    const versions = new Set([program, ...packages.map(({ json }) => json["version"]), ...required]);
+    expect([...versions], "run scripts/set-version.mjs").toEqual([SDK_VERSION]);
   });
 
   it("require only packages that docs/decisions.md explains, and all of them", () => {

@@ -17,7 +17,7 @@ interface Manifest {
 }
 
 interface Tarball {
-  /** As `npm pack` names it, e.g. systole-sdk-1.0.0.tgz. */
+  /** As `npm pack` names it, e.g. systole-sdk-1.2.0.tgz. */
   readonly fileName: string;
   readonly bytes: Uint8Array;
 }

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { ClusterModel, PluginUse } from "@systole/core";
+import { SDK_VERSION } from "@systole/sdk";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { loadPlugin, loadPlugins } from "./load-plugins.js";
 
@@ -86,8 +87,17 @@ describe("loading a plugin", () => {
     expect(core).toMatchObject({ problem: expect.stringContaining("core cannot be loaded") as string });
   });
 
+  it.each(["1.0.0", "~1.0", ">=1.0.0 <1.1.0", "^1.1.0", `^${SDK_VERSION}`])(
+    "loads a plugin for SDK %s",
+    async (range) => {
+      const use = writePackage("queue", code("agent-queue"), { peerDependencies: { "@systole/sdk": range } });
+      expect(await loadPlugin(use)).toMatchObject({ plugin: { name: "agent-queue" } });
+    },
+  );
+
   it.each([
-    ["^0.2.0", "@acme/queue 1.2.3 was built for SDK ^0.2.0, but this daemon has SDK 1.0.0; install"],
+    ["^0.2.0", `@acme/queue 1.2.3 was built for SDK ^0.2.0, but this daemon has SDK ${SDK_VERSION}; install`],
+    ["^1.999.0", "was built for SDK ^1.999.0"],
     ["file:../sdk.tgz", 'requires @systole/sdk "file:../sdk.tgz", which is not a range'],
     [undefined, "does not name the SDK for which it was built"],
   ])("refuses a plugin for SDK %s before any of its code runs", async (range, reason) => {

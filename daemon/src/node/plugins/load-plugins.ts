@@ -168,11 +168,23 @@ export async function loadPlugin(
 function sdkMismatch(range: string | undefined): string | undefined {
   if (range === undefined)
     return `does not name the SDK for which it was built; its author must add \`"${SDK_PACKAGE}": "^${HOST_SDK_VERSION}"\` to peerDependencies`;
-  const fits = rangeAllows(range, HOST_SDK_VERSION) || rangeAllows(range, EARLIER_SDK_VERSION);
+  const fits =
+    rangeAllows(range, HOST_SDK_VERSION) ||
+    earlierSdksIn(range).some((version) => rangeAllows(range, version)) ||
+    rangeAllows(range, EARLIER_SDK_VERSION);
   if (fits === undefined)
     return `requires ${SDK_PACKAGE} "${range}", which is not a range of versions; its author must write one such as "^${HOST_SDK_VERSION}"`;
   if (fits) return undefined;
   return `was built for SDK ${range}, but this daemon has SDK ${HOST_SDK_VERSION}; install a version of the plugin for SDK ${HOST_SDK_VERSION}, or a Systole with SDK ${range}`;
+}
+
+/** The earlier versions of this major version that a range names, such as 1.0.0 in `~1.0`. The SDK of this host has all that they have. */
+function earlierSdksIn(range: string): readonly string[] {
+  const host = versionOf(HOST_SDK_VERSION) ?? ENDLESS;
+  return [...range.matchAll(/(\d+)(?:\.(\d+))?(?:\.(\d+))?/g)]
+    .map(([, major, minor = 0, patch = 0]): Version => [Number(major), Number(minor), Number(patch)])
+    .filter((version) => version[0] === host[0] && compare(version, host) < 0)
+    .map((version) => version.join("."));
 }
 
 // Version ranges, in the forms that are usual for peer dependencies.
