@@ -58,13 +58,15 @@ async function open(cluster: string): Promise<readonly LabNode[]> {
   lab = await Lab.withFiles({
     nodes: Object.fromEntries(names.map((name) => [name, `10.10.180.${HOSTS[name]}`])),
   });
+  // With its old times, a state counts as restored from a backup. That of the last release is to count as upgraded.
+  const preserveTimestamps = !cluster.startsWith(`${RELEASES.at(-1)}/`);
   for (const node of lab.nodes) {
     const from = join(data, cluster, node.name);
     node.remove("/etc/ha.d");
     const copies = { "ha.d": "/etc/ha.d", state: STATE, "var-lib-heartbeat": "/var/lib/heartbeat" };
     for (const [part, to] of Object.entries(copies))
       if (existsSync(join(from, part)))
-        cpSync(join(from, part), node.outside(to), { recursive: true, preserveTimestamps: true });
+        cpSync(join(from, part), node.outside(to), { recursive: true, preserveTimestamps });
   }
   return lab.nodes;
 }
@@ -146,6 +148,8 @@ describeInLab("data of the releases", () => {
     "1.0.0/three-nodes",
     "ae89503/two-nodes",
     "ae89503/three-nodes",
+    "1.1.0/two-nodes",
+    "1.1.0/three-nodes",
   ])(
     "of %s is read and carried on",
     async (cluster) => {

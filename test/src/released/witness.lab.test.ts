@@ -21,7 +21,7 @@ async function connect(
 }
 
 it.each(RELEASES)(
-  "leases pass between %s and today's program, which finds no register there",
+  "leases pass between %s and today's program, which finds a register from 1.1.0 on",
   { timeout: 1_000_000 },
   async (release) => {
     const dist = join(await releasedLauncher(release), "../../witness/dist");
@@ -37,7 +37,8 @@ it.each(RELEASES)(
       await connect(released, todaysWitness),
     ];
     const signal = AbortSignal.timeout(20_000);
-    expect(await newNode.readRegister(signal)).toBe("unsupported");
+    const isBeforeRegisters = RELEASES.indexOf(release) < RELEASES.indexOf("1.1.0");
+    expect((await newNode.readRegister(signal)) === "unsupported").toBe(isBeforeRegisters);
     for (const node of [newNode, oldNode])
       await expect
         .poll(() => node.acquire("alpha", 100, signal), { timeout: 5000 })

@@ -1,0 +1,76 @@
+// Today's program on the PostgreSQL cluster that 1.1.0 left on disk.
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { ADDRESS } from "../databases/database.js";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { Lab } from "../lab-kit/lab.js";
+import { hasProgram, labParent } from "../lab-kit/requirements.js";
+import { waitFor } from "../lab-kit/wait.js";
+import { programAt, releasedLauncher } from "./released-program.js";
+import { ROOT } from "./surface.js";
+
+const PSQL = "/usr/lib/postgresql/15/bin/psql";
+const NODES = { alpha: "10.10.180.221", bravo: "10.10.180.222", charlie: "10.10.180.223" };
+const PLACES = {
+  "ha.d": "/etc/ha.d",
+  state: "/var/lib/systole",
+  "etc-postgresql": "/etc/postgresql",
+  "var-lib-postgresql": "/var/lib/postgresql",
+};
+
+/** Three hosts with the stored files. No daemon runs yet. */
+async function openStored(): Promise<Lab> {
+  const data = mkdtempSync(join(labParent(), "systole-released-"));
+  onTestFinished(() => rmSync(data, { recursive: true, force: true }));
+  execFileSync("tar", ["-xJf", join(ROOT, "test/released/postgresql-1.1.0.tar.xz"), "-C", data]);
+  const lab = await Lab.withFiles({ nodes: NODES, directories: ["/etc/postgresql", "/var/lib/postgresql"] });
+  onTestFinished(() => lab.close());
+  for (const node of lab.nodes) {
+    node.remove("/etc/ha.d");
+    // Without the old times, which would make the state count as restored from a backup.
+    for (const [part, to] of Object.entries(PLACES))
+      execFileSync("cp", ["-rT", "--preserve=mode,ownership", join(data, node.name, part), node.outside(to)]);
+    await node.shell(
+      "mount -t tmpfs none /dev/shm; install -d -o postgres /var/log/postgresql /run/postgresql",
+    );
+  }
+  return lab;
+}
+
+describeInLab("the PostgreSQL cluster of 1.1.0", () => {
+  it.runIf(hasProgram("pg_ctlcluster") && process.getuid?.() === 0).each([
+    ["every node is upgraded", []],
+    ["one node is not upgraded", ["alpha"]],
+  ])(
+    "serves its rows and fails over when %s",
+    async (_, notUpgraded) => {
+      const released = programAt(await releasedLauncher("1.1.0"));
+      const lab = await openStored();
+      const sql = (statement: string): Promise<string> =>
+        lab.client
+          .must([PSQL, "-XAtqc", statement, `host=${ADDRESS} user=postgres connect_timeout=2`])
+          .then((text) => text.trim(), String);
+      const answers = (statement: string, wanted: string): Promise<unknown> =>
+        waitFor(`${wanted} from \`${statement}\``, async () => (await sql(statement)) === wanted, {
+          timeoutMs: 120_000,
+          everyMs: 500,
+          describe: () => lab.logs(),
+        });
+      for (const name of notUpgraded) lab.node(name).become(released);
+      await lab.start();
+      await answers("select count(*) from rows", "101");
+      const waitedFor = "select count(*) from pg_stat_replication where sync_priority > 0";
+      await answers(waitedFor, "2");
+      expect(await sql("create table upgraded as select * from rows")).toBe("");
+
+      const [primary = ""] = lab.holdersOf(ADDRESS);
+      await lab.inject({ kind: "power-off", node: primary });
+      await answers("select count(*) from upgraded", "101");
+      expect(await sql("delete from upgraded")).toBe("");
+      expect(lab.holdersOf(ADDRESS).filter((name) => name !== primary)).toHaveLength(1);
+    },
+    1_000_000,
+  );
+});
