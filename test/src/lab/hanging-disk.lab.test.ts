@@ -5,12 +5,12 @@ import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { MARK_SCRIPT, TWO, YAML_FILE } from "../lab-kit/machine-files.js";
+import { MARK_SCRIPT, THREE, TWO, YAML_FILE } from "../lab-kit/machine-files.js";
 import { MANY_GROUPS_TIMINGS, manyGroups, runningOn } from "../lab-kit/many-groups.js";
 import { labAbility } from "../lab-kit/requirements.js";
 import { pause } from "../lab-kit/wait.js";
 
-const GROUPS = 4;
+const GROUPS = 6;
 const SETTINGS = `${MANY_GROUPS_TIMINGS}\nlogging: { file: /var/log/info, debug-file: /var/log/debug }\n`;
 const TWO_DEADTIMES_MS = 4000;
 /** Of the daemons that the test has started, without those of `init` and `join`. */
@@ -26,15 +26,15 @@ const FREEZE =
   'exec 3<"$0"; fsfreeze --freeze /dev/fd/3 && echo frozen; read -r _; fsfreeze --unfreeze /dev/fd/3';
 
 /** Configuration, state, journal and logs of `alpha` are on a disk that takes no writes from now on. */
-async function withFrozenAlpha(): Promise<{
+async function withFrozenAlpha(nodes: readonly string[] = TWO): Promise<{
   readonly lab: Lab;
   readonly thaw: () => Promise<unknown>;
 }> {
   const lab = await Lab.open({
-    nodes: TWO,
+    nodes,
     files: [MARK_SCRIPT],
     settings: SETTINGS,
-    apply: manyGroups(TWO, GROUPS),
+    apply: manyGroups(nodes, GROUPS),
   });
   const { host } = lab.node("alpha");
   onTestFinished(() => lab.close());
@@ -43,12 +43,11 @@ async function withFrozenAlpha(): Promise<{
     node.remove(LOG);
   }
   await host.must(["sh", "-ec", MOUNT]);
-  const writtenAt = () => host.must(["stat", "-c", "%y", "/etc/ha.d/quorum.agreed"]);
-  const before = await writtenAt();
   await lab.start();
-  await lab.until("all groups to run", () => lab.nodes.every((one) => runningOn(one) === GROUPS / 2));
-  // A new daemon writes the agreed configuration after its groups have started. Once that has begun, a reload waits for its end.
-  await lab.until("alpha to write its files", async () => (await writtenAt()) !== before);
+  await lab.until("all groups to run", () =>
+    lab.nodes.every((one) => runningOn(one) === GROUPS / nodes.length),
+  );
+  // A new daemon writes the agreed configuration after its groups have started. A reload waits for that.
   await lab.systole("alpha", "reload");
   const keeper = spawn("sh", ["-c", FREEZE, `/proc/${String(host.pid)}/root${DISK}`], { detached: true });
   const ended = once(keeper, "exit");
@@ -93,5 +92,16 @@ describeInLab("a node whose disk hangs", () => {
     await applied;
     await lab.until("the file to be written", () => alpha.read(LOG).includes("configuration.written"));
     expect(await alpha.host.must(["cat", YAML_FILE])).toMatch(/arguments:[\s[-]+changed/);
+  });
+
+  it.runIf(isRoot)("delays no further change of a cluster that has a majority without it", async () => {
+    const { lab, thaw } = await withFrozenAlpha(THREE);
+    const [alpha, bravo] = [lab.node("alpha"), lab.node("bravo")];
+    for (const word of ["first", "second"]) {
+      editConfiguration(bravo, manyGroups(THREE, GROUPS).replace("arguments: [g1]", `arguments: [${word}]`));
+      expect(await lab.run("bravo", "apply")).toMatchObject({ code: 0 });
+    }
+    await thaw();
+    await expect.poll(() => alpha.host.must(["cat", YAML_FILE])).toMatch(/arguments:[\s[-]+second/);
   });
 });

@@ -1,6 +1,10 @@
 // Tests which changes of the configuration a running daemon applies, and what they restart.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { PassThrough } from "node:stream";
+import { replaceFile } from "@systole/core/files";
 import { loggerOf } from "@systole/core/ports";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { FakeCluster } from "../../testkit/fake-cluster.js";
 import { makeWholeDirectory, runningIn, type HaDirectory } from "../../testkit/seed-files.js";
 import { examine } from "./examine.js";
@@ -136,4 +140,32 @@ describe("the running configuration", () => {
     expect(cluster.reconfigured).toHaveLength(2);
     expect(logged).toEqual(["info daemon.reconfigured", "error daemon.configuration.kept"]);
   });
+});
+
+describe("while the write of a file hangs", () => {
+  const withDrain = (seconds: number) => FILE.replace("drain: 5s", `drain: ${seconds}s`);
+  const read = (name: string) => readFileSync(join(made.path, name), "utf8");
+
+  it.each(["systole.yaml.former", "systole.yaml", "systole.yaml.agreed", "quorum.agreed", "configurations"])(
+    "(%s), further changes are checked and used, and the files get the last one",
+    async (name) => {
+      // Writes of one path take turns, and this one lasts until its stream ends.
+      const [path, stream] = [join(made.path, name), new PassThrough()];
+      const blocked = replaceFile(path, stream as never, { mode: 0o600 });
+      onTestFinished(() => void stream.end());
+      const followed = [];
+      for (const text of [6, 7, 8].map(withDrain)) {
+        expect((await running.check(text)).problems).toEqual([]);
+        followed.push(running.follow(cluster, text));
+        await expect.poll(() => running.agreed).toBe(text);
+      }
+      stream.end(FILE);
+      await blocked;
+      expect(await Promise.all(followed)).toMatchObject([{ ok: true }, { ok: true }, { ok: true }]);
+      await running.settled();
+      expect([read("systole.yaml"), read("systole.yaml.agreed")]).toEqual([withDrain(8), withDrain(8)]);
+      expect(JSON.parse(read("configurations")).versions).toHaveLength(4);
+      expect(await running.unapplied()).toBeUndefined();
+    },
+  );
 });

@@ -1,10 +1,11 @@
 // The configuration that this daemon uses, and its replacement while the daemon runs: completely, or not at all.
+// Changes and writes take turns separately, and no change waits for a write. So a disk that hangs delays only this node's files.
 import { readFile, rm, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { type ClusterModel, firstOnes, isSameData, secretsIn } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { replaceFile } from "@systole/core/files";
-import { type Logger, Mutex, type GroupView } from "@systole/core/ports";
+import { type Logger, Mutex, type GroupView, waitFor } from "@systole/core/ports";
 import { decode, readConfigFile, type GivenFile } from "../config/config-file.js";
 import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
 import type { Author } from "../control/author.js";
@@ -47,6 +48,8 @@ export type Proposal = Examined & { readonly base: string; readonly author?: Aut
 
 /** A longer file is not parsed in the daemon, which would delay its status messages. */
 const MAX_PARSED_CHARACTERS = 32_000;
+/** A command waits this long for this node's files, so that the operator's next edit begins with them. */
+const WRITE_MS = 10_000;
 
 export class RunningConfiguration {
   private running: Running;
@@ -58,6 +61,7 @@ export class RunningConfiguration {
   /** The last text that an operator has applied on this node. */
   private proposed: Omit<Version, "sinceMs"> | undefined;
   private readonly changes = new Mutex();
+  private readonly writes = new Mutex();
 
   constructor(private readonly init: RunningConfigurationInit) {
     this.running = init.running;
@@ -89,7 +93,7 @@ export class RunningConfiguration {
 
   /** Resolves when the changes that have begun are complete. The engine has a new configuration before `model` and the file do. */
   settled(): Promise<void> {
-    return this.changes.run(async () => undefined);
+    return this.withFiles(async () => undefined);
   }
 
   /** Examines the files of this node, with another systole.yaml if one is given. Changes nothing. */
@@ -115,7 +119,7 @@ export class RunningConfiguration {
 
   /** Which settings in this node's file were edited and are not in effect. A file that has caught up becomes the base of further edits. */
   unapplied(): Promise<"shared" | "quorum" | undefined> {
-    return this.changes.run(async () => {
+    return this.withFiles(async () => {
       const { systoleYamlText: own = "", agreed } = this.running;
       const { lineage } = this;
       if (lineage === undefined || agreed === undefined) return undefined;
@@ -128,30 +132,36 @@ export class RunningConfiguration {
       const { isAgreedAlike, quorumIn } = await import("./edit-systole-yaml.js");
       const isUpToDate = isAgreedAlike(text, own);
       if (!isUpToDate && !isAgreedAlike(text, lineage.base ?? own)) return "shared";
-      if (isUpToDate && text !== lineage.base) await this.remember({ ...lineage, base: text });
+      if (isUpToDate && text !== lineage.base) {
+        this.rememberBase(text);
+        await this.saveLineage();
+      }
       return text === own || isSameData(quorumIn(text), quorumIn(own)) ? undefined : "quorum";
     });
   }
 
   /** Applies the configuration in the files, completely or not at all. Never rejects. `first` is called before, with the examined configuration. */
   take(handle: ClusterHandle, first?: (examined: Examined) => Promise<void>): Promise<Answer> {
-    return this.inTurn(async () => {
-      const examined = await this.consider();
-      await first?.(examined);
-      return this.goOn(handle, examined);
-    });
+    return this.withFiles(() =>
+      this.inTurn(async () => {
+        const examined = await this.consider();
+        await first?.(examined);
+        return this.goOn(handle, examined);
+      }),
+    );
   }
 
   /**
    * Applies the systole.yaml on which all nodes have agreed, and writes it to this node's file, unless that has edits that were not applied. Keys,
    * and settings that need a restart, stay as they are in this node's file. `mayStillHappen`: the check did not finish, so another may pass.
    */
-  follow(
+  async follow(
     handle: ClusterHandle,
     text: string,
     rival?: ExamineRequest["rival"],
   ): Promise<Answer & Pick<Examined, "united">> {
-    return this.inTurn(async () => {
+    let written = Promise.resolve();
+    const followed = await this.inTurn(async () => {
       const before = this.running.systoleYamlText ?? "";
       const how = { isForAll: true, wasAsked: this.asked === text, rival };
       const origin = how.wasAsked ? this.origin : undefined;
@@ -160,18 +170,18 @@ export class RunningConfiguration {
       const sinceMs = Date.now();
       const answer = await this.goOn(handle, examined, text);
       if (!answer.ok) return answer;
-      const { united, hasUnagreed } = examined;
+      const { united } = examined;
       const version = { text: united?.text ?? text, sinceMs };
-      await this.write(
+      this.rememberVersion(
         { ...version, ...(this.proposed?.text === version.text && this.proposed) },
-        examined,
         before,
       );
       this.recorded = text;
-      if (origin !== undefined) await this.logChange(origin, examined);
-      if (hasUnagreed === true) this.logUnagreed();
+      written = this.writes.run(() => this.write(version.text, examined, before, origin));
       return { ...answer, ...(united && { united }) };
     });
+    await waitFor(written, { limitMs: WRITE_MS });
+    return followed;
   }
 
   /** Checks a configuration that is proposed for all nodes. Changes nothing. */
@@ -182,7 +192,7 @@ export class RunningConfiguration {
     origin?: Origin,
   ): Promise<Checked> {
     [this.asked, this.origin] = [text, origin];
-    await this.settled();
+    await this.changes.run(async () => undefined);
     const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true, joining });
     const problems = (examined.change?.needsRestart ?? errorsAmong(examined.problems)).map(sentenceOf);
     const next = examined.change?.next.model;
@@ -204,20 +214,29 @@ export class RunningConfiguration {
    * setting without a restart, so later changes must start from a text that has it. Throws errors of `edit` and of the file system.
    */
   editFile(edit: (text: string) => string, { isInEffect = false } = {}): Promise<boolean> {
-    return this.changes.run(async () => {
-      const { path, running } = this;
+    return this.withFiles(async () => {
+      const { path } = this;
       const file = readConfigFile(path);
       if (!file.ok && !file.missing) throw new Error(`${path} cannot be read: ${file.reason}`);
       const [before, mode] = file.ok ? [file.text, file.mode & 0o777] : ["", 0o644];
       const text = edit(before);
       if (text !== before) await (text === "" ? rm(path) : replaceFile(path, text, { mode }));
-      if (isInEffect) this.running = { ...running, systoleYamlText: edit(running.systoleYamlText ?? "") };
+      if (isInEffect)
+        await this.changes.run(async () => {
+          this.running = { ...this.running, systoleYamlText: edit(this.text ?? "") };
+        });
       return text !== before;
     });
   }
 
   private fileWith(text: string): GivenFile {
     return { path: this.path, text };
+  }
+
+  /** Calls `use` when the files have the changes that have begun. */
+  private async withFiles<Value>(use: () => Promise<Value>): Promise<Value> {
+    await this.changes.run(async () => undefined);
+    return this.writes.run(use);
   }
 
   private inTurn(change: () => Promise<Answer>): Promise<Answer> {
@@ -271,34 +290,40 @@ export class RunningConfiguration {
   }
 
   /** Logs a failure to write only as a warning, because the cluster record has the text too. */
-  private async write(
-    version: Version,
-    { file, fileBefore, hasUnagreed, isEdited, quorum, change }: Examined,
-    before: string,
-  ): Promise<void> {
+  private async write(agreed: string, examined: Examined, before: string, origin?: Origin): Promise<void> {
     const { log, options } = this.init;
     const { path } = this;
-    const { versions, ...lineage } = this.lineage ?? {
-      base: before,
-      versions: [{ text: before, sinceMs: 0 }],
-    };
-    const isNew = changesSomething(change);
     try {
-      // An operator may have saved the file since it was examined.
-      if (file !== undefined && decode(await readFile(path)).text === fileBefore) {
-        const former =
-          isNew || file !== fileBefore ? await replaceConfiguration(path, file, before, isEdited) : undefined;
-        if (former !== undefined) log.info("daemon.configuration.written", { path, former });
-        if (hasUnagreed !== true) lineage.base = file;
+      // Otherwise the write of a later version follows.
+      if (agreed === this.agreed) {
+        await this.writeOwnFile(agreed, examined, before);
+        await replaceFile(agreedPath(path), agreed, { mode: 0o600 });
+        const quorum = `${JSON.stringify(examined.quorum ?? {})}\n`;
+        await replaceFile(quorumPath(options.haDirectory), quorum, { mode: 0o600 });
       }
-      await replaceFile(agreedPath(path), version.text, { mode: 0o600 });
-      await replaceFile(quorumPath(options.haDirectory), `${JSON.stringify(quorum ?? {})}\n`, {
-        mode: 0o600,
-      });
     } catch (error) {
       log.warn("daemon.configuration.not-written", { path, error });
     }
-    await this.remember({ ...lineage, versions: withVersion(versions, version) });
+    await this.saveLineage();
+    if (origin !== undefined) await this.logChange(origin, examined);
+  }
+
+  private async writeOwnFile(agreed: string, examined: Examined, before: string): Promise<void> {
+    const { path } = this;
+    const isStillThere = async ({ fileBefore }: Examined): Promise<boolean> =>
+      fileBefore === undefined || decode(await readFile(path)).text === fileBefore;
+    // An earlier write or an operator may have replaced the file since it was examined.
+    const latest = (await isStillThere(examined))
+      ? examined
+      : await this.consider(this.fileWith(agreed), { isForAll: true });
+    const { file, fileBefore, hasUnagreed, isEdited } = latest;
+    if (hasUnagreed === true) this.logUnagreed();
+    if (file === undefined || !(await isStillThere(latest))) return;
+    if (changesSomething(examined.change) || file !== fileBefore) {
+      const former = await replaceConfiguration(path, file, before, isEdited);
+      if (former !== undefined) this.init.log.info("daemon.configuration.written", { path, former });
+    }
+    if (hasUnagreed !== true) this.rememberBase(file);
   }
 
   private async logChange(origin: Origin, { settings = [] }: Examined): Promise<void> {
@@ -308,9 +333,18 @@ export class RunningConfiguration {
     );
   }
 
-  private async remember(lineage: Lineage): Promise<void> {
-    this.lineage = lineage;
-    await writeLineage(this.init.stateDirectory, lineage).catch((error: unknown) =>
+  private rememberVersion(version: Version, before: string): void {
+    const lineage = this.lineage ?? { base: before, versions: [{ text: before, sinceMs: 0 }] };
+    this.lineage = { ...lineage, versions: withVersion(lineage.versions, version) };
+  }
+
+  private rememberBase(base: string): void {
+    this.lineage &&= { ...this.lineage, base };
+  }
+
+  private async saveLineage(): Promise<void> {
+    if (this.lineage === undefined) return;
+    await writeLineage(this.init.stateDirectory, this.lineage).catch((error: unknown) =>
       this.init.log.error("state.write-failed", { name: "configurations", error }),
     );
   }
