@@ -47,23 +47,18 @@ describeInLab("incidents", () => {
       (_, n) => `  g${n}: { resources: [10.10.180.${100 + n}/24/eth0], prefer: [alpha, bravo] }`,
     );
     const lab = await started(context, { names: THREE, groups: groups.join("\n") });
-    // On a busy machine, the edit that adds these groups waits for its `apply` so long that it is an incident of its own.
-    const count = (kind: string) => toldIn(lab).filter(({ name }) => name === `incident.${kind}`).length;
-    await lab.until("no incident to be open", () => count("opened") === count("closed"));
-    const earlier = toldIn(lab).length;
 
     await lab.inject({ kind: "power-off", node: "alpha" });
     await untilTold(lab, /^bravo: alpha is not heard; 60 groups moved to bravo/);
     await lab.inject({ kind: "power-off", node: "bravo" });
     await untilTold(lab, /^charlie: Outage: alpha is not heard \(and 1 more\); 60 groups are not served/);
     await Promise.all(TWO.map((name) => lab.inject({ kind: "start", node: name })));
-    await untilTold(lab, /Resolved: alpha is not heard/);
-    const told = toldIn(lab).slice(earlier);
-    expect(told.map(({ name, fields }) => `${name}: ${fields.text}`)).toEqual(
+    await untilTold(lab, /Resolved/);
+    expect(toldIn(lab).map(({ name, fields }) => `${name}: ${fields.text}`)).toEqual(
       ["opened", "updated", "closed"].map((kind) => expect.stringMatching(`^incident.${kind}: `)),
     );
-    expect(new Set(told.map(({ fields }) => fields.incident)).size).toBe(1);
-    for (const { fields } of told) expect(fields.text.length).toBeLessThan(2000);
+    expect(new Set(toldIn(lab).map(({ fields }) => fields.incident)).size).toBe(1);
+    for (const { fields } of toldIn(lab)) expect(fields.text.length).toBeLessThan(2000);
   });
 
   it.concurrent("planned changes and drills are none; a crash on a node that does not report is one, also across a new daemon", async (context) => {

@@ -14,6 +14,8 @@ import { type Finding, type Incident, isOpen, subjectOfNode } from "./ledger.js"
 const LASTING_MS = 10_000;
 /** A node may take this long to reboot, or to start after the others. */
 const REBOOT_MS = 15 * 60_000;
+/** An operator may take this long from saving an edit to the end of its `apply`. */
+const EDIT_MS = 15 * 60_000;
 /** An event is offered for this long, unless an incident has it sooner. */
 const EVENT_MS = 120_000;
 const MAX_FINDINGS = 100;
@@ -84,6 +86,7 @@ export class Findings {
 
 /** How long a problem may last before it is a fault. */
 function patienceMsFor({ name, about: [first = ""] }: Alert, { nodes, record }: StatusDocument): number {
+  if (name === "configuration-not-applied") return EDIT_MS;
   const wasNeverHeard = nodes.some((node) => node.name === first && node.generation === 0);
   if (name === "node-stopped" || (name === "node-silent" && wasNeverHeard))
     return record?.modes[first] === undefined ? REBOOT_MS : Number.POSITIVE_INFINITY;

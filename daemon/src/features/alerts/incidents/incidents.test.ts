@@ -3,6 +3,7 @@ import { loggerOf } from "@systole/core/ports";
 import { beforeEach, describe, expect, it } from "vitest";
 import { failure } from "../../../node/control/call-answers.js";
 import type { JournalEntry } from "../../../node/journal/journal-entry.js";
+import { newAlert } from "../../../node/problems/problems.js";
 import { alertsOf } from "../../../node/status/alerts.js";
 import type { Alert, StatusDocument } from "../../../node/status/status-schema.js";
 import { Incidents } from "./incidents.js";
@@ -422,4 +423,22 @@ it("the failures of 60 groups are one short message", async () => {
   await pass(20);
   expect(titles()).toEqual(["alpha: bravo finds that g0-server has failed (and 59 more)"]);
   expect(String(messages[0]?.fields["text"]).split("\n").length).toBeLessThan(25);
+});
+
+describe("an edit of systole.yaml", () => {
+  const edited = newAlert("configuration-not-applied", ["bravo"], { path: "/etc/ha.d/systole.yaml" });
+
+  it("is no incident while the operator reads the plan and applies it", async () => {
+    problems.set("bravo", [edited]);
+    await pass(10 * MINUTE);
+    problems.clear();
+    await pass(2 * MINUTE);
+    expect(titles()).toEqual([]);
+  });
+
+  it("is one if nobody applies it", async () => {
+    problems.set("bravo", [edited]);
+    await pass(16 * MINUTE);
+    expect(titles()).toEqual([expect.stringContaining("has edits that were not applied")]);
+  });
 });
