@@ -1,6 +1,7 @@
 // Replaces a file atomically: readers find the old content or the new one. It is written as `PATH.new` and then renamed.
+// Also reads a file that another account may have replaced.
 import { renameSync, rmSync, writeFileSync } from "node:fs";
-import { open, rename, unlink } from "node:fs/promises";
+import { open, readFile, rename, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import { Mutex } from "../ports/concurrency.js";
 import { errnoOf } from "../ports/errors.js";
@@ -61,4 +62,24 @@ export async function writeNewFile(
 export async function syncDirectory(path: string): Promise<void> {
   const directory = await open(path, "r");
   await directory.sync().finally(() => directory.close());
+}
+
+/** Linux's flag that names a file without opening it. */
+export const O_PATH = 0o10000000;
+
+/** The text of a regular file of at most `maxBytes`, or else undefined. Never opens a pipe or a device, to which a link of another account may lead. */
+export async function readRegularFile(path: string, maxBytes: number): Promise<string | undefined> {
+  try {
+    const file = await open(path, O_PATH);
+    try {
+      const info = await file.stat();
+      return info.isFile() && info.size <= maxBytes
+        ? await readFile(`/proc/self/fd/${file.fd}`, "utf8")
+        : undefined;
+    } finally {
+      await file.close();
+    }
+  } catch {
+    return undefined;
+  }
 }

@@ -1,5 +1,5 @@
 /** For plugins on a Linux node: files, secrets, processes, listening sockets, units of systemd, requests that check a service, and the base of agents for proxies. @packageDocumentation */
-export { replaceFile, type ReplaceOptions } from "@systole/core/files";
+export { readRegularFile, replaceFile, type ReplaceOptions } from "@systole/core/files";
 export * from "./local-secrets.js";
 export * from "./notes.js";
 export * from "./open-sockets.js";
@@ -10,3 +10,4 @@ export { hasSystemd, serviceOf } from "@systole/core/systemd";
 export { type Answered, Systemctl } from "./systemd/systemctl.js";
 export { SystemdUnits } from "./systemd/systemd-units.js";
 export type { UnitInvocation } from "./systemd/unit-command.js";
+export { type Writer, writersOf } from "./writers.js";

@@ -1,13 +1,14 @@
 // Small files in which an agent notes what the process table does not show, for the next daemon and for commands. A service must not fail because
 // its note cannot be written, so such a note is kept in memory.
-import { readFile, rm } from "node:fs/promises";
-import { replaceFile } from "@systole/core/files";
+import { rm } from "node:fs/promises";
+import { readRegularFile, replaceFile } from "@systole/core/files";
 
+const MAX_NOTE_BYTES = 16_777_216;
 const unwritten = new Map<string, string>();
 
 /** Empty if there is no note. Never rejects. */
 export async function readNote(path: string): Promise<string> {
-  return unwritten.get(path) ?? readFile(path, "utf8").catch(() => "");
+  return unwritten.get(path) ?? (await readRegularFile(path, MAX_NOTE_BYTES)) ?? "";
 }
 
 /** Every user can read the note, and it need not survive a power failure. Never rejects. */

@@ -1,6 +1,7 @@
 // Finds the certificates of services that have expired, or will soon. A file is read again only after it has changed.
 import { X509Certificate } from "node:crypto";
-import { readFile, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
+import { readRegularFile } from "@systole/core/files";
 import { newAlert } from "../problems/problems.js";
 import type { Alert } from "./status-schema.js";
 
@@ -57,7 +58,7 @@ export class ExpiredCertificates {
 /** The first certificate of a file. Undefined also for that of an authority which names no server: bundles keep expired ones. */
 async function certificateIn(path: string): Promise<Certificate | undefined> {
   try {
-    const text = await readFile(path, "utf8");
+    const text = (await readRegularFile(path, MAX_FILE_BYTES)) ?? "";
     if (!text.includes(BEGIN)) return undefined;
     const { ca, subject, subjectAltName, validFrom, validTo } = new X509Certificate(
       text.slice(text.indexOf(BEGIN)),

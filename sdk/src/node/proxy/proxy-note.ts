@@ -1,7 +1,8 @@
 // What the process table does not show about a proxy: whether it serves its group, and which files it has loaded. It is noted beside the pid file, so
 // that the next daemon and commands know it too.
 import { createHash } from "node:crypto";
-import { readFile, stat } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
+import { readRegularFile } from "@systole/core/files";
 import { readNote, writeNote } from "../notes.js";
 import { changedSince, type ProcessIdentity } from "../process-table.js";
 
@@ -45,11 +46,7 @@ export function nameOf(worker: ProcessIdentity): string {
 /** Changes when the content of one of the files changes. One that is missing, too large or no regular file counts as empty. */
 export async function digestOf(files: readonly string[]): Promise<string> {
   const hash = createHash("sha256");
-  for (const path of files) {
-    const file = await stat(path).catch(() => undefined);
-    const isRead = file?.isFile() === true && file.size <= MAX_FILE_BYTES;
-    hash.update(`${path}\0${isRead ? await readFile(path, "utf8").catch(() => "") : ""}\0`);
-  }
+  for (const path of files) hash.update(`${path}\0${(await readRegularFile(path, MAX_FILE_BYTES)) ?? ""}\0`);
   return hash.digest("hex");
 }
 
