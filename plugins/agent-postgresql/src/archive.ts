@@ -1,5 +1,4 @@
 // Archives what a former primary had not yet. As a standby its server does not, and the new primary takes those segments for archived.
-import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { timeLimit, waitFor } from "@systole/sdk";
 import { environmentOf } from "./debian.js";
@@ -25,23 +24,24 @@ export class Archive {
   private async archiveAll(signal: AbortSignal): Promise<void> {
     const { here } = this;
     const { data } = here.paths;
-    const waiting = (await readdir(join(data, "pg_wal/archive_status"))).flatMap(
+    const waiting = (await here.account.readdir(join(data, "pg_wal/archive_status"))).flatMap(
       (name) => /^(.+)\.ready$/.exec(name)?.[1] ?? [],
     );
     if (waiting.length === 0 || (await configured(here, "archive_mode", signal)) !== "on") return;
-    const [command, env] = [
-      await configured(here, "archive_command", signal),
-      await environmentOf(here, signal),
-    ];
+    const [command, input] = [await configured(here, "archive_command", signal), await environmentOf(here)];
     for (const name of command === "" ? [] : waiting.toSorted()) {
       const filled = command.replaceAll(
         /%[pf%]/g,
         (mark) => ({ "%p": `pg_wal/${name}`, "%f": name })[mark] ?? "%",
       );
-      const script = 'cd "$1" && sh -c "$2" && mv "$3.ready" "$3.done"';
-      await here.asOwner(["sh", "-c", script, "sh", data, filled, `pg_wal/archive_status/${name}`], signal, {
-        env,
-      });
+      const script = 'cd "$1" && (eval "$(cat)"; exec /bin/sh -c "$2") && mv "$3.ready" "$3.done"';
+      await here.account.run(
+        ["sh", "-c", script, "sh", data, filled, `pg_wal/archive_status/${name}`],
+        signal,
+        {
+          input,
+        },
+      );
     }
   }
 }

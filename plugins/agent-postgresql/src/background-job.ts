@@ -1,9 +1,8 @@
 // A program that may run for hours, and outlives the daemon. Its files in the agent's directory tell the next daemon how it is doing.
-import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parsedJson } from "@systole/sdk";
 import { isAlive, processAt, type ProcessIdentity } from "@systole/sdk/node";
-import { endOf, type Installation, textOf } from "./installation.js";
+import type { Installation } from "./installation.js";
 
 /** It waits until the agent has noted it, so that no job can run unnoticed. */
 const RUN =
@@ -32,11 +31,10 @@ export class BackgroundJob {
     const { here } = this;
     const { work, programs } = here.paths;
     const command = ["sh", "-c", DETACH, "sh", work, join(programs, name), ...args];
-    const pid = Number(await here.asOwner(command, signal, { env: { LC_ALL: "C" }, scope: name }));
-    await here.write(
+    const pid = Number(await here.account.run(command, signal, { scope: name }));
+    await here.account.write(
       this.path("job"),
       JSON.stringify({ key, pid, startedAt: processAt(pid, () => true)?.startedAt }),
-      signal,
     );
   }
 
@@ -44,26 +42,24 @@ export class BackgroundJob {
   async ended(signal: AbortSignal): Promise<boolean> {
     const job = await this.noted();
     await this.here.until(() => job === undefined || !isJob(job), signal);
-    return (await textOf(this.path("job.exit")))?.trim() === "0";
+    return (await this.here.account.textOf(this.path("job.exit")))?.trim() === "0";
   }
 
   /** The end of what it has printed. */
   output(): Promise<string> {
-    return endOf(this.path("job.log"), OUTPUT_END_BYTES);
+    return this.here.account.endOf(this.path("job.log"), OUTPUT_END_BYTES);
   }
 
   /** Ends it, and forgets it. */
   async clear(signal: AbortSignal): Promise<void> {
     const job = await this.noted();
-    // As the owner of the data, who could have written any number there.
-    if (job !== undefined && isJob(job))
-      await this.here.asOwner(["sh", "-c", `kill -KILL -${job.pid}`], signal).catch(() => undefined);
+    if (job !== undefined && isJob(job)) await this.here.account.kill(-job.pid, "SIGKILL");
     await this.ended(signal);
-    for (const name of ["job", "job.exit", "job.log"]) await rm(this.path(name), { force: true });
+    for (const name of ["job", "job.exit", "job.log"]) await this.here.account.remove(this.path(name));
   }
 
   private async noted(): Promise<Noted | undefined> {
-    return parsedJson((await textOf(this.path("job"))) ?? "") as Noted | undefined;
+    return parsedJson((await this.here.account.textOf(this.path("job"))) ?? "") as Noted | undefined;
   }
 
   private path(name: string): string {

@@ -2,8 +2,9 @@
 // subtransactions: only a primary can tell it that this has ended. Its position must be read from its files, or after a power failure none could be elected.
 import { join } from "node:path";
 import type { CopyState } from "@systole/sdk";
+import { ofProcess } from "./account.js";
 import { controlData } from "./data-directory.js";
-import { type Installation, textOf } from "./installation.js";
+import type { Installation } from "./installation.js";
 import type { Postmaster, Recovery } from "./postmaster.js";
 
 /** The startup process has done nothing for so long. */
@@ -21,12 +22,13 @@ export class ClosedStandby {
     { startup, segment, receives }: Recovery,
     signal: AbortSignal,
   ): Promise<CopyState | undefined> {
-    const { paths, host } = this.here;
+    const { account, paths, host } = this.here;
     const hasSource =
       receives ||
-      (await textOf(join(paths.data, "postgresql.auto.conf")))?.includes("primary_conninfo = ''") !== true;
+      (await account.textOf(join(paths.data, "postgresql.auto.conf")))?.includes("primary_conninfo = ''") !==
+        true;
     // Its state, and the processor time that it has used.
-    const [state, ...rest] = ((await textOf(`/proc/${startup}/stat`)) ?? "")
+    const [state, ...rest] = ofProcess(startup, "stat")
       .replace(/^.*\) /s, "")
       .split(" ");
     const mark = [startup, segment, rest[10], rest[11]].join();
@@ -55,7 +57,7 @@ export class ClosedStandby {
         String(timeline),
         from,
       ];
-      const output = await here.asOwner(["sh", "-c", script, ...words], signal, { env: { LC_ALL: "C" } });
+      const output = await here.account.run(["sh", "-c", script, ...words], signal);
       const [, upper, lower = ""] = /^WAL statistics between \S+ and (\w+)\/(\w+)/.exec(output) ?? [];
       if (upper !== undefined) return Number.parseInt(upper, 16) * 2 ** 32 + Number.parseInt(lower, 16);
     }

@@ -1,19 +1,18 @@
-import { execFileSync } from "node:child_process";
 import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
   realpathSync,
   rmSync,
-  statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
+import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
+import { NodeProcesses } from "@systole/core/node";
 import { expect, onTestFinished, test } from "vitest";
 import { canSpare, makeRoom } from "./data-directory.js";
-import type { Installation } from "./installation.js";
+import { type Host, Installation, type Paths } from "./installation.js";
 
 test.each([
   { bytes: 300, freeBytes: 900, isKept: true },
@@ -35,13 +34,8 @@ test.each([
     mkdirSync(join(root, name), { recursive: true });
   writeFileSync(join(data, "global/pg_control"), "12345678");
   symlinkSync(space, join(data, "pg_tblspc/16385"));
-  const here = {
-    paths: { data, work: root },
-    host: { clock: { wallMs: () => 0 } },
-    owner: async () => statSync(root),
-    write: async (path: string, text: string) => writeFileSync(path, text),
-    asOwner: async ([program = "", ...args]: string[]) => execFileSync(program, args),
-  } as unknown as Installation;
+  const host = { processes: new NodeProcesses(), clock: { wallMs: () => 0 } } as unknown as Host;
+  const here = new Installation({ data, work: root, user: userInfo().username } as Paths, host);
 
   expect(await makeRoom(here, bytes, new AbortController().signal)).toEqual([fate(space), fate(data)]);
   expect([space, data].flatMap((path) => readdirSync(path))).toEqual([]);

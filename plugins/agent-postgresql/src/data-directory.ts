@@ -1,20 +1,6 @@
 // What the files of a data directory tell without a server, and how they make room for a copy.
-import { existsSync } from "node:fs";
-import {
-  lchown,
-  lstat,
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  readlink,
-  realpath,
-  rename,
-  rm,
-  stat,
-  statfs,
-} from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
+import { ifMissing, isForbidden } from "./account.js";
 import type { Installation, Paths } from "./installation.js";
 
 /** Objects that users create have numbers from here on. */
@@ -32,19 +18,14 @@ const DELETE_MS = 3_600_000;
 export const incompleteMark = ({ work }: Paths): string => join(work, "incomplete");
 
 /** The system identifier, with which the control file begins. Undefined: there is no complete data. */
-export async function identityOf(paths: Paths): Promise<string | undefined> {
-  const file = existsSync(incompleteMark(paths))
-    ? undefined
-    : await open(join(paths.data, "global/pg_control")).catch(() => undefined);
-  try {
-    return (await file?.read(Buffer.alloc(8), 0, 8, 0))?.buffer.toString("hex");
-  } finally {
-    await file?.close();
-  }
+export async function identityOf({ account, paths }: Installation): Promise<string | undefined> {
+  if (await account.exists(incompleteMark(paths))) return undefined;
+  const start = await account.part(join(paths.data, "global/pg_control"), 8, "start").catch(ifMissing);
+  return start?.toString("hex").padEnd(16, "0");
 }
 
-export function isStandby({ data }: Paths): boolean {
-  return existsSync(join(data, "standby.signal"));
+export function isStandby({ account, paths }: Installation): Promise<boolean> {
+  return account.exists(join(paths.data, "standby.signal"));
 }
 
 /** The lines of pg_controldata, by their labels. */
@@ -64,15 +45,15 @@ export async function controlData(
  */
 export async function isUsed(here: Installation, signal: AbortSignal): Promise<boolean> {
   const base = join(here.paths.data, "base");
-  const databases = await readdir(base);
-  const files = await Promise.all(databases.map((name) => readdir(join(base, name)).catch(() => [])));
+  const databases = await here.account.readdir(base);
+  const files = await Promise.all(databases.map((name) => here.account.namesIn(join(base, name))));
   if ([...databases, ...files.flat()].some((name) => Number.parseInt(name) >= FIRST_USER_OID)) return true;
   const pageBytes = Number((await controlData(here, signal))["Database block size"]);
   const catalogs = databases
     .filter((name) => /^\d+$/.test(name))
     .flatMap((name) => CATALOGS.map((catalog) => join(base, name, catalog)));
   for (const path of [join(here.paths.data, ROLES), ...catalogs])
-    if (hasUserRow(await readFile(path), pageBytes)) return true;
+    if (hasUserRow(await here.account.bytes(path), pageBytes)) return true;
   return false;
 }
 
@@ -93,25 +74,25 @@ interface Space {
   readonly totalBytes: number;
 }
 
-export async function spaceAt(path: string): Promise<Space> {
-  if (!existsSync(path)) return spaceAt(dirname(path));
-  const { bavail, blocks, bsize } = await statfs(path);
+export async function spaceAt(here: Installation, path: string): Promise<Space> {
+  if (path !== "/" && !(await here.account.exists(path))) return spaceAt(here, dirname(path));
+  const { bavail, blocks, bsize } = await here.account.statfs(path);
   return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
 }
 
-export async function isMountPoint(path: string): Promise<boolean> {
-  const real = await realpath(path).catch(() => undefined);
-  return real !== undefined && (await stat(real)).dev !== (await stat(dirname(real))).dev;
+export async function isMountPoint({ account }: Installation, path: string): Promise<boolean> {
+  const real = await account.realpath(path);
+  return real !== undefined && (await account.stat(real))?.dev !== (await account.stat(dirname(real)))?.dev;
 }
 
 /** The directory of the log, if it is outside the data. */
-export async function walDirectory({ data }: Paths): Promise<string | undefined> {
-  const target = await readlink(join(data, "pg_wal")).catch(() => undefined);
+export async function walDirectory({ account, paths: { data } }: Installation): Promise<string | undefined> {
+  const target = await account.readlink(join(data, "pg_wal"));
   return target && resolve(data, target);
 }
 
-export async function bytesOf(here: Installation, signal: AbortSignal): Promise<number> {
-  return Number.parseInt(await here.asRoot(["du", "-sB1", `${here.paths.data}/`], signal).catch(() => "0"));
+export async function bytesOf({ account, paths }: Installation, signal: AbortSignal): Promise<number> {
+  return Number.parseInt(await account.run(["du", "-sB1", `${paths.data}/`], signal).catch(() => "0"));
 }
 
 export function canSpare(bytes: number, { freeBytes, totalBytes }: Space): boolean {
@@ -127,66 +108,77 @@ export async function makeRoom(
   neededBytes: number,
   signal: AbortSignal,
 ): Promise<readonly Fate[]> {
-  const { paths } = here;
+  const { account, paths } = here;
   const isWorthKeeping =
-    (await identityOf(paths)) !== undefined && (await isUsed(here, signal).catch(() => true));
-  const keeps = isWorthKeeping && canSpare(neededBytes, await spaceAt(paths.data));
-  const suffix = `.kept-${timeStamp(here)}`;
-  const directories = await directoriesOf(paths);
-  const { uid, gid } = await here.owner(signal);
-  await here.write(incompleteMark(paths), "", signal);
+    (await identityOf(here)) !== undefined && (await isUsed(here, signal).catch(() => true));
+  const keeps = isWorthKeeping && canSpare(neededBytes, await spaceAt(here, paths.data));
+  const [stamp, directories] = [timeStamp(here), await directoriesOf(here)];
+  await account.write(incompleteMark(paths), "");
   const fates: Fate[] = [];
   for (const path of directories) {
-    // The links were made by the owner of the data, so root follows them only to what that account owns.
-    if (keeps && (await lstat(path)).uid === uid && !(await isMountPoint(path))) {
-      await rename(path, path + suffix);
-      await mkdir(path, 0o700);
-      await lchown(path, uid, gid);
-      fates.push({ keptIn: path + suffix });
-    } else {
-      await here.asOwner(["find", path, "-mindepth", "1", "-delete"], signal, { timeoutMs: DELETE_MS });
+    if (keeps && !(await isMountPoint(here, path)))
+      fates.push({ keptIn: await setAside(here, path, stamp, signal) });
+    else {
+      await account.run(["find", path, "-mindepth", "1", "-delete"], signal, { timeoutMs: DELETE_MS });
       fates.push({ path, reason: keeps ? "the directory cannot be renamed" : "the disk is too full" });
     }
   }
-  await mkdir(paths.data, { recursive: true, mode: 0o700 });
-  await lchown(paths.data, uid, gid);
+  await account.provideDirectory(paths.data, 0o700);
   return isWorthKeeping ? fates : [];
 }
 
+/** Leaves the directory empty, and returns where its content is. That is in the agent's directory if the account may not rename this one. */
+async function setAside(
+  { account, paths }: Installation,
+  path: string,
+  stamp: string,
+  signal: AbortSignal,
+): Promise<string> {
+  try {
+    await account.rename(path, `${path}.kept-${stamp}`);
+  } catch (error) {
+    if (!isForbidden(error)) throw error;
+    const keptIn = join(paths.work, `kept-data-${stamp}`, path);
+    await account.mkdir(keptIn);
+    const move = ["-mindepth", "1", "-maxdepth", "1", "-exec", "mv", "-t", keptIn, "{}", "+"];
+    await account.run(["find", path, ...move], signal, { timeoutMs: DELETE_MS });
+    return keptIn;
+  }
+  await account.mkdir(path);
+  return `${path}.kept-${stamp}`;
+}
+
 /** Tablespaces, the log, and last the data directory, which names them. */
-async function directoriesOf({ data }: Paths): Promise<readonly string[]> {
-  const tablespaces = (await readdir(join(data, "pg_tblspc")).catch(() => [])).map((name) =>
+async function directoriesOf({ account, paths: { data } }: Installation): Promise<readonly string[]> {
+  const tablespaces = (await account.namesIn(join(data, "pg_tblspc"))).map((name) =>
     join(data, "pg_tblspc", name),
   );
   const links = await Promise.all(
-    [...tablespaces, join(data, "pg_wal")].map((path) =>
-      readlink(path).then(
-        () => path,
-        () => undefined,
-      ),
-    ),
+    [...tablespaces, join(data, "pg_wal")].map(async (path) => (await account.readlink(path)) && path),
   );
-  const real = await Promise.all(
-    [...links, data].map((path) => path && realpath(path).catch(() => undefined)),
-  );
+  const real = await Promise.all([...links, data].map((path) => path && account.realpath(path)));
   return real.filter((path) => path !== undefined);
 }
 
-/** The directories that `makeRoom` and rewinds have kept. */
-export async function keptData({ data, work }: Paths): Promise<readonly string[]> {
-  const real = await realpath(data).catch(() => data);
-  const below = async (directory: string): Promise<readonly string[]> =>
-    (await readdir(directory).catch(() => [])).map((name) => join(directory, name));
-  const all = [...(await below(dirname(real))), ...(await below(work))];
-  return all
-    .filter((path) => path.startsWith(`${real}.kept-`) || path.startsWith(join(work, "kept-wal-")))
-    .toSorted();
+/** The directories that `makeRoom` has kept, or those of rewinds. */
+export async function kept(
+  { account, paths: { data, work } }: Installation,
+  kind: "data" | "wal",
+): Promise<readonly string[]> {
+  const real = (await account.realpath(data)) ?? data;
+  const beginnings = [join(work, `kept-${kind}-`), ...(kind === "data" ? [`${real}.kept-`] : [])];
+  const lists = beginnings.map(async (beginning) =>
+    (await account.namesIn(dirname(beginning)))
+      .filter((name) => name.startsWith(basename(beginning)))
+      .map((name) => join(dirname(beginning), name)),
+  );
+  return (await Promise.all(lists)).flat().toSorted();
 }
 
 export function timeStamp({ host }: Installation): string {
   return new Date(host.clock.wallMs()).toISOString().replaceAll(/[-:]|\..*/g, "");
 }
 
-export function markComplete(paths: Paths): Promise<void> {
-  return rm(incompleteMark(paths), { force: true });
+export function markComplete({ account, paths }: Installation): Promise<void> {
+  return account.remove(incompleteMark(paths));
 }

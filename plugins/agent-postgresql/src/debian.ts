@@ -1,58 +1,73 @@
 // Debian's and Ubuntu's clusters: their files in /etc/postgresql, and their units.
-import { existsSync } from "node:fs";
-import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { hasSystemd } from "@systole/sdk/node";
-import { type Installation, textOf } from "./installation.js";
+import { type Account, isForbidden, isWanted, ofProcess } from "./account.js";
+import type { Installation, Paths } from "./installation.js";
 
 const UNIT_MS = 600_000;
 /** Replaces `auto` in start.conf. A `manual` of the operator stays when the database is given back. */
 const TAKEN = "manual # Systole starts this server";
-/** The clusters that postgresql.service starts. */
-const WANTED = "/run/systemd/generator/postgresql.service.wants";
+const AUTO = /^[ \t]*auto\b/m;
 
 /** Such as `15/main`. */
-export async function debianClusters(): Promise<readonly string[]> {
-  const namesIn = (path: string): Promise<string[]> => readdir(join("/etc/postgresql", path)).catch(() => []);
-  const all = await Promise.all(
-    (await namesIn("")).map(async (version) => (await namesIn(version)).map((name) => `${version}/${name}`)),
-  );
-  return all.flat().filter((cluster) => existsSync(`/etc/postgresql/${cluster}/postgresql.conf`));
+export async function debianClusters(account: Account): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const version of await account.namesIn("/etc/postgresql"))
+    for (const name of await account.namesIn(`/etc/postgresql/${version}`))
+      if (await account.exists(`/etc/postgresql/${version}/${name}/postgresql.conf`))
+        found.push(`${version}/${name}`);
+  return found;
 }
 
-/** The variables of the server. Also makes the directory of its socket, which is empty after a boot without systemd. */
-export async function environmentOf(
-  here: Installation,
-  signal: AbortSignal,
-): Promise<Readonly<Record<string, string>>> {
-  const { cluster, config, user, work } = here.paths;
-  if (cluster === undefined) return { HOME: work };
-  if (!existsSync("/run/postgresql"))
-    await here.asRoot(["install", "-d", "-m", "2775", "-o", user, "/run/postgresql"], signal);
-  const lines = ((await textOf(join(config, "environment"))) ?? "").matchAll(
-    /^[ \t]*(\w+)[ \t]*=[ \t]*(?:'(.*)'|([^\s#]*))/gm,
-  );
-  return {
-    HOME: "/var/lib/postgresql",
-    ...Object.fromEntries([...lines].map(([, name, quoted, bare]) => [name, quoted ?? bare])),
-  };
+/** The directory of the server's socket is missing after a boot without systemd. */
+export async function provideSocketDirectory({ account, paths }: Installation): Promise<void> {
+  if (paths.cluster !== undefined) await account.provideDirectory("/run/postgresql", 0o2775);
 }
 
-/** Whether the boot and the package's scripts start the server. */
+/** Commands of the shell that set the variables of the server. They may contain secrets, so they belong into the input of a script. */
+export async function environmentOf({ account, paths }: Installation): Promise<string> {
+  if (paths.cluster === undefined) return "";
+  const lines = ((await account.read(join(paths.config, "environment"))) ?? "").matchAll(
+    /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*(?:'(.*)'|([^\s#]*))/gm,
+  );
+  const exports = [...lines].map(
+    ([, name, quoted, bare = ""]) => `export ${name}='${(quoted ?? bare).replaceAll("'", "'\\''")}'\n`,
+  );
+  return `export HOME=/var/lib/postgresql\n${exports.join("")}`;
+}
+
+/** Whether the boot and the package's scripts start the server. Returns what the operator must do if the account may not change that. */
 export async function setStartedAtBoot(
-  here: Installation,
+  { account, paths }: Installation,
   isStarted: boolean,
   signal: AbortSignal,
-): Promise<void> {
-  const path = join(here.paths.config, "start.conf");
-  const text = here.paths.cluster === undefined ? undefined : await textOf(path);
-  if (text === undefined) return;
-  const changed = isStarted ? text.replace(TAKEN, "auto") : text.replace(/^[ \t]*auto\b/m, TAKEN);
-  const hasChanged = await here.write(path, changed, signal, 0o644);
+): Promise<string | undefined> {
+  const path = join(paths.config, "start.conf");
+  const text = paths.cluster === undefined ? undefined : await account.textOf(path);
+  if (text === undefined) return undefined;
+  const changed = isStarted ? text.replace(TAKEN, "auto") : text.replace(AUTO, TAKEN);
+  try {
+    await account.edit(path, changed);
+  } catch (error) {
+    if (!isForbidden(error)) throw error;
+    return `Write \`${isStarted ? "auto" : "manual"}\` into ${path}, which the account ${paths.user} may not change.`;
+  }
   // The file may have come from another node since systemd has read it.
-  const isWanted = existsSync(`${WANTED}/postgresql@${here.paths.cluster?.replace("/", "-")}.service`);
-  if (hasSystemd() && (hasChanged || (isWanted && !isStarted)))
-    await here.asRoot(["systemctl", "daemon-reload"], signal);
+  if (hasSystemd() && (changed !== text || (!isStarted && isWanted(unitOfCluster(paths)))))
+    await account.systemctl(["daemon-reload"], signal);
+  return undefined;
+}
+
+/** False: the boot starts the server, and the agent cannot change that. */
+export async function canTakeFromBoot({ account, paths }: Installation): Promise<boolean> {
+  const path = join(paths.config, "start.conf");
+  return (
+    paths.cluster === undefined || !AUTO.test((await account.textOf(path)) ?? "") || account.mayWrite(path)
+  );
+}
+
+function unitOfCluster({ cluster }: Paths): string {
+  return `postgresql@${cluster?.replace("/", "-")}.service`;
 }
 
 /** The service of systemd in which the process runs as its main one. */
@@ -61,25 +76,37 @@ export async function unitOf(
   pid: number,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const unit = hasSystemd()
-    ? /\/([^/\n]+\.service)$/m.exec((await textOf(`/proc/${pid}/cgroup`)) ?? "")?.[1]
-    : undefined;
+  const unit = hasSystemd() ? /\/([^/\n]+\.service)$/m.exec(ofProcess(pid, "cgroup"))?.[1] : undefined;
   const main =
     unit &&
-    (await here
-      .asRoot(["systemctl", "show", "--value", "--property=MainPID", "--", unit], signal)
+    (await here.account
+      .systemctl(["show", "--value", "--property=MainPID", "--", unit], signal)
       .catch(() => ""));
   return main === String(pid) ? unit : undefined;
 }
 
 export async function stopUnit(here: Installation, unit: string, signal: AbortSignal): Promise<void> {
-  await here.asRoot(["systemctl", "stop", "--", unit], signal, { timeoutMs: UNIT_MS });
+  await here.account.systemctl(["stop", "--", unit], signal, UNIT_MS);
 }
 
 /** The command with which an operator starts the server without Systole. */
-export function startCommand({
-  paths: { cluster, programs, config, log, user },
-}: Installation): readonly string[] {
+export function startCommand(paths: Paths): string {
+  return [
+    ...(paths.cluster === undefined ? ["runuser", "-u", paths.user, "--"] : []),
+    ...startWords(paths),
+  ].join(" ");
+}
+
+/** Starts the server as the machine did before it had Systole. */
+export async function startAlone(here: Installation, signal: AbortSignal): Promise<void> {
+  const { account, paths } = here;
+  await provideSocketDirectory(here);
+  if (paths.cluster !== undefined && hasSystemd())
+    await account.systemctl(["start", "--", unitOfCluster(paths)], signal, UNIT_MS);
+  else await account.run(startWords(paths), signal, { timeoutMs: UNIT_MS });
+}
+
+function startWords({ cluster, programs, config, log }: Paths): readonly string[] {
   if (cluster !== undefined) return ["pg_ctlcluster", cluster, "start"];
-  return ["runuser", "-u", user, "--", join(programs, "pg_ctl"), "-D", config, "-l", log, "start"];
+  return [join(programs, "pg_ctl"), "-D", config, "-l", log, "start"];
 }

@@ -1,19 +1,15 @@
 // Where one database has its files and programs on this machine, and how those programs are run.
-import { open, readFile } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
 import {
   type AgentParameter,
   type Clock,
   didYouMean,
-  endingOf,
   type Logger,
   pause,
   type Processes,
-  type ProcessRequest,
-  quotedWords,
   type ResourceSpec,
 } from "@systole/sdk";
-import { replaceFile } from "@systole/sdk/node";
+import { Account, type RunOptions } from "./account.js";
 
 const parameter = (name: string, title: string, more: Partial<AgentParameter> = {}): AgentParameter => ({
   name,
@@ -89,73 +85,28 @@ export function pathsOf({
   };
 }
 
-/** For programs that only read a file or ask a question. */
-const PROGRAM_MS = 60_000;
 const POLL_MS = { least: 8, most: 250 } as const;
 
-type Options = Partial<Pick<ProcessRequest, "env" | "input" | "timeoutMs" | "scope">>;
-
 export class Installation {
-  private account: { readonly uid: number; readonly gid: number } | undefined;
+  readonly account: Account;
+  /** Programs run only through `account`. */
+  readonly host: Omit<Host, "processes">;
 
   constructor(
     readonly paths: Paths,
-    readonly host: Host,
-  ) {}
-
-  async owner(signal: AbortSignal): Promise<{ readonly uid: number; readonly gid: number }> {
-    if (this.account !== undefined) return this.account;
-    const { user } = this.paths;
-    const entry = await this.asRoot(["getent", "passwd", user], signal).catch(() => "");
-    const [, , uid, gid] = entry.split(":");
-    if (gid === undefined) throw new Error(`there is no account ${user}; install PostgreSQL`);
-    return (this.account = { uid: Number(uid), gid: Number(gid) });
+    { processes, ...host }: Host,
+  ) {
+    this.account = new Account(paths.user, paths.work, processes);
+    this.host = host;
   }
 
-  /** The words that run a command as the owner of the data. */
-  async wordsOf(command: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
-    const { uid, gid } = await this.owner(signal);
-    return ["setpriv", `--reuid=${uid}`, `--regid=${gid}`, "--init-groups", "--", ...command];
-  }
-
-  /** Runs one of PostgreSQL's programs, with messages in English. Returns its output, and rejects if it fails. */
+  /** Runs one of PostgreSQL's programs. */
   program(
     [name = "", ...args]: readonly string[],
     signal: AbortSignal,
-    options: Options = {},
+    options?: RunOptions,
   ): Promise<string> {
-    return this.asOwner([join(this.paths.programs, name), ...args], signal, {
-      ...options,
-      env: { LC_ALL: "C", ...options.env },
-    });
-  }
-
-  async asOwner(command: readonly string[], signal: AbortSignal, options: Options = {}): Promise<string> {
-    const env = { HOME: this.paths.work, ...options.env };
-    return this.asRoot(await this.wordsOf(command, signal), signal, { ...options, env }, command[0]);
-  }
-
-  async asRoot(
-    [command = "", ...args]: readonly string[],
-    signal: AbortSignal,
-    options: Options = {},
-    name = command,
-  ): Promise<string> {
-    const result = await this.host.processes.run(
-      { command, args, cwd: "/", timeoutMs: PROGRAM_MS, ...options },
-      signal,
-    );
-    if (result.exitCode === 0) return result.stdout.trim();
-    throw new Error(
-      `${name.replace(/^.*\//, "")} ${result.timedOut ? "has not ended in time" : endingOf(result)}${quotedWords(result)}`,
-    );
-  }
-
-  /** Leaves a file alone that has this text, so that a full disk does not matter. Returns whether it has changed. */
-  async write(path: string, text: string, signal: AbortSignal, mode = 0o600): Promise<boolean> {
-    if ((await textOf(path)) === text) return false;
-    await replaceFile(path, text, { mode, owner: await this.owner(signal) });
-    return true;
+    return this.account.run([join(this.paths.programs, name), ...args], signal, options);
   }
 
   /** Asks ever less often. Resolves to false after `withinMs`, and rejects when the signal aborts. */
@@ -171,23 +122,5 @@ export class Installation {
       await pause(clock, Math.min(Math.max(waitedMs / 20, POLL_MS.least), POLL_MS.most), signal);
     }
     return true;
-  }
-}
-
-/** Undefined: the file cannot be read. */
-export function textOf(path: string): Promise<string | undefined> {
-  return readFile(path, "utf8").catch(() => undefined);
-}
-
-/** The last `bytes` of a file. Empty: it cannot be opened. */
-export async function endOf(path: string, bytes: number): Promise<string> {
-  const file = await open(path).catch(() => undefined);
-  if (file === undefined) return "";
-  try {
-    const start = Math.max(0, (await file.stat()).size - bytes);
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(bytes), 0, bytes, start);
-    return buffer.toString("utf8", 0, bytesRead);
-  } finally {
-    await file.close();
   }
 }

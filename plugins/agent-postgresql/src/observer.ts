@@ -1,5 +1,4 @@
 // Finds out the state of the copy on this machine.
-import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { type CopyState, errorText, timeLimit } from "@systole/sdk";
 import { ClosedStandby } from "./closed-standby.js";
@@ -45,7 +44,7 @@ export interface ServerState {
 }
 
 export class Observer {
-  readonly session = new Session();
+  readonly session: Session;
   /** What the server has said last. */
   last: ServerState | undefined;
   /** The last postmaster that the agent has seen as its own. */
@@ -59,13 +58,18 @@ export class Observer {
   private readonly closed: ClosedStandby;
 
   constructor(private readonly here: Installation) {
+    this.session = new Session(here.account);
     this.closed = new ClosedStandby(here);
   }
 
   async inspect(signal: AbortSignal): Promise<CopyState> {
-    const { paths } = this.here;
-    const [postmaster, identity] = await Promise.all([findPostmaster(paths), identityOf(paths)]);
-    const ofData = identity === undefined ? {} : { identity, isPrimary: !isStandby(paths) };
+    const { here } = this;
+    const [postmaster, identity, hasSignal] = await Promise.all([
+      findPostmaster(here),
+      identityOf(here),
+      isStandby(here),
+    ]);
+    const ofData = identity === undefined ? {} : { identity, isPrimary: !hasSignal };
     if (postmaster?.isOwn === true) {
       this.postmaster = postmaster;
       return { ...ofData, pid: postmaster.pid, ...(await this.ofServer(postmaster, signal)) };
@@ -77,7 +81,7 @@ export class Observer {
       ...(identity !== undefined && { isUsed: await this.isUsed(identity, signal) }),
     };
     return postmaster === undefined
-      ? { ...rest, server: "stopped", reason: await lastComplaint(paths) }
+      ? { ...rest, server: "stopped", reason: await lastComplaint(here) }
       : { ...rest, server: "unmanaged", pid: postmaster.pid };
   }
 
@@ -93,7 +97,7 @@ export class Observer {
       const state = await this.ask(postmaster, timeLimit(ANSWER_MS, signal));
       const confirmers = confirmersIn(state.names);
       const ofRole = state.isStandby
-        ? { isDrained: this.isDrained(state, postmaster) }
+        ? { isDrained: await this.isDrained(state, postmaster) }
         : { followers: state.followers ?? {}, ...(confirmers && { confirmers }) };
       const restartFor = [...(isReplaced(postmaster) ? ["a new version"] : []), ...this.pendingSettings].join(
         ", ",
@@ -112,16 +116,16 @@ export class Observer {
     }
   }
 
-  private isDrained(
+  private async isDrained(
     { connection, receiver, isIdle, position, received }: ServerState,
     postmaster: Postmaster,
-  ): boolean {
+  ): Promise<boolean> {
     const nowMs = this.here.host.clock.nowMs();
     const isDetached = connection === "" && receiver === null;
     if (!isDetached || this.idle?.position !== position) this.idle = undefined;
     if (isDetached && isIdle && this.idle === undefined) {
       this.idle = { position, sinceMs: nowMs };
-      if (position < (received ?? 0)) send(postmaster, "SIGHUP");
+      if (position < (received ?? 0)) await send(this.here, postmaster, "SIGHUP");
     }
     return (
       this.idle !== undefined && (position >= (received ?? 0) || nowMs - this.idle.sinceMs >= RETRIED_MS)
@@ -131,7 +135,7 @@ export class Observer {
   private async lowSpace(): Promise<Pick<CopyState, "obstacle">> {
     const { data } = this.here.paths;
     for (const path of [data, join(data, "pg_wal")]) {
-      const { freeBytes, totalBytes } = await spaceAt(path);
+      const { freeBytes, totalBytes } = await spaceAt(this.here, path);
       if (freeBytes < Math.min(LOW_SPACE_BYTES, totalBytes / 20))
         return { obstacle: `the disk of ${path} is nearly full` };
     }
@@ -146,7 +150,7 @@ export class Observer {
   }
 
   private async ofRecovery(postmaster: Postmaster, signal: AbortSignal): Promise<CopyState> {
-    const seen = await recoveryOf(this.here.paths);
+    const seen = await recoveryOf(this.here);
     const starting = { server: "starting", reason: "it recovers" } as const;
     if (seen === undefined) return starting;
     return (
@@ -160,16 +164,13 @@ export class Observer {
   /** The segment that was written last is the end. */
   private async progressOf({ pid }: Postmaster, segment: string): Promise<number> {
     const directory = join(this.here.paths.data, "pg_wal");
-    const names = (await readdir(directory)).filter((name) => /^[\dA-F]{24}$/.test(name)).toSorted();
+    const names = (await this.here.account.readdir(directory))
+      .filter((name) => /^[\dA-F]{24}$/.test(name))
+      .toSorted();
     const ordinal = (name = ""): number => names.indexOf(name);
     if (this.recovery?.pid !== pid) {
       const times = await Promise.all(
-        names.map((name) =>
-          stat(join(directory, name)).then(
-            ({ mtimeMs }) => mtimeMs,
-            () => 0,
-          ),
-        ),
+        names.map(async (name) => (await this.here.account.stat(join(directory, name)))?.mtimeMs ?? 0),
       );
       this.recovery = { pid, first: ordinal(segment), last: times.indexOf(Math.max(...times)) };
     }

@@ -13,12 +13,13 @@ import {
   type ServiceProposal,
   type StopOptions,
 } from "@systole/sdk";
+import { restoreAccess } from "./access.js";
 import { Archive } from "./archive.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
 import { findPostmaster, send } from "./postmaster.js";
 import { Replacement } from "./replacement.js";
 import { Server } from "./server.js";
-import { configured, setAccess } from "./settings.js";
+import { configured } from "./settings.js";
 import { admit, problemsOf, propose, release, remarksOf } from "./setup.js";
 import { startObstacle } from "./start-obstacles.js";
 import { Upkeep } from "./upkeep.js";
@@ -129,10 +130,10 @@ export class PostgresqlAgent implements ReplicatingAgent {
 
   reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.operation(resource, signal, async ({ here }) => {
-      const postmaster = await findPostmaster(here.paths);
+      const postmaster = await findPostmaster(here);
       if (postmaster?.isOwn !== true) return;
-      await setAccess(here, true, signal);
-      send(postmaster, "SIGHUP");
+      await restoreAccess(here, signal);
+      await send(here, postmaster, "SIGHUP");
     });
   }
 
@@ -157,7 +158,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
     try {
       const copy = this.copyOf(resource);
       await work(copy);
-      const pid = (await findPostmaster(copy.here.paths))?.pid;
+      const pid = (await findPostmaster(copy.here))?.pid;
       return pid === undefined ? { ok: true, state: "stopped" } : { ok: true, state: "running", pid };
     } catch (error) {
       return { ok: false, kind: signal.aborted ? "timeout" : "error", reason: errorText(error) };

@@ -1,6 +1,4 @@
 // Finds, starts and ends the processes of a server.
-import { readlinkSync } from "node:fs";
-import { rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import {
   everyProcess,
@@ -8,11 +6,12 @@ import {
   processAt,
   type ProcessIdentity,
   type RunningProcess,
-  samePath,
 } from "@systole/sdk/node";
+import { accessSettings, refreshCopies } from "./access.js";
+import { ofProcess, userOf } from "./account.js";
 import { controlData } from "./data-directory.js";
-import { environmentOf } from "./debian.js";
-import { endOf, type Installation, type Paths, textOf } from "./installation.js";
+import { environmentOf, provideSocketDirectory } from "./debian.js";
+import type { Installation } from "./installation.js";
 import { configured, serverFile } from "./settings.js";
 
 /** Settings that must not be lower on a standby than in its control file, by their labels there. */
@@ -31,9 +30,9 @@ const IMMEDIATE_MS = 1000;
 const ARCHIVER_MS = 1000;
 const LOG_END_BYTES = 4096;
 
-/** The kernel should end a backend rather than the postmaster when memory runs out. */
-const LAUNCH = 'echo -900 2>/dev/null >/proc/self/oom_score_adj; exec "$@"';
-const DETACH = 'log=$1; shift; setsid "$@" </dev/null >>"$log" 2>&1 & echo $!';
+/** Its input sets the variables of the server, which may hide setsid. */
+const DETACH =
+  'log=$1; shift; set -- "$(command -v setsid)" "$@"; variables=$(cat); (eval "$variables"; exec "$@") </dev/null >>"$log" 2>&1 & echo $!';
 
 export interface Postmaster extends RunningProcess {
   /** The agent has started it. */
@@ -44,11 +43,12 @@ export interface Postmaster extends RunningProcess {
   readonly isOpen: boolean;
 }
 
-export async function findPostmaster(paths: Paths): Promise<Postmaster | undefined> {
+export async function findPostmaster(here: Installation): Promise<Postmaster | undefined> {
+  const { account, paths } = here;
   const [pid = "", , , port, socketDirectory = "", , , status = ""] =
-    (await textOf(join(paths.data, "postmaster.pid")))?.split("\n") ?? [];
+    (await account.textOf(join(paths.data, "postmaster.pid")))?.split("\n") ?? [];
   const found = processAt(Number(pid), isPostgres);
-  if (found === undefined || !worksIn(found, paths)) return undefined;
+  if (found === undefined || !(await belongsTo(here, found))) return undefined;
   const isOwn = found.args.includes(`--config_file=${serverFile(paths)}`);
   return { ...found, isOwn, port: Number(port), socketDirectory, isOpen: status.trim() === "ready" };
 }
@@ -90,48 +90,59 @@ export async function launch(
   const raised = isStandby
     ? await besideControlFile(here, 1, (name) => configured(here, name, signal, file), signal)
     : [];
-  const options = [["config_file", file], ["data_directory", paths.data], ...raised].map(
-    ([name, value]) => `--${name}=${value}`,
-  );
-  const server = await here.wordsOf(
-    ["sh", "-c", DETACH, "sh", paths.log, join(paths.programs, "postgres"), "-D", paths.config, ...options],
-    signal,
-  );
-  const env = { ...(await environmentOf(here, signal)), PG_OOM_ADJUST_FILE: "/proc/self/oom_score_adj" };
-  const pid = Number(await here.asRoot(["sh", "-c", LAUNCH, "sh", ...server], signal, { env, scope }));
+  const options = [
+    ["config_file", file],
+    ["data_directory", paths.data],
+    ...(await accessSettings(here)),
+    ...raised,
+  ].map(([name, value]) => `--${name}=${value}`);
+  await provideSocketDirectory(here);
+  const server = [
+    "sh",
+    "-c",
+    DETACH,
+    "sh",
+    paths.log,
+    join(paths.programs, "postgres"),
+    "-D",
+    paths.config,
+    ...options,
+  ];
+  const input = `${await environmentOf(here)}export PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj\n`;
+  const pid = Number(await here.account.run(server, signal, { input, scope, isProtected: true }));
   const hasEnded = (): boolean => processAt(pid, () => true) === undefined;
-  await here.until(async () => (await findPostmaster(paths))?.pid === pid || hasEnded(), signal);
-  if (hasEnded()) throw new Error(`PostgreSQL does not start: ${await lastComplaint(paths)}`);
+  await here.until(async () => (await findPostmaster(here))?.pid === pid || hasEnded(), signal);
+  if (hasEnded()) throw new Error(`PostgreSQL does not start: ${await lastComplaint(here)}`);
 }
 
 /** A fast shutdown lets the standbys receive the whole log. An urgent one leaves the data as after a crash. */
 export async function shutDown(here: Installation, urgent: boolean, signal: AbortSignal): Promise<void> {
-  const postmaster = await findPostmaster(here.paths);
+  const postmaster = await findPostmaster(here);
   const hasEnded = (): boolean => postmaster === undefined || !isAlive(postmaster);
   if (postmaster !== undefined && !urgent && !postmaster.frozen) {
-    send(postmaster, "SIGINT");
+    await send(here, postmaster, "SIGINT");
     const isClean = async (): Promise<boolean> =>
       hasEnded() ||
       (await controlData(here, signal))["Database cluster state"]?.startsWith("shut down") === true;
     if (!(await here.until(hasEnded, signal, ARCHIVER_MS)) && (await here.until(isClean, signal, FAST_MS)))
       await here.until(hasEnded, signal, ARCHIVER_MS);
   }
-  if (postmaster !== undefined) send(postmaster, "SIGQUIT");
+  if (postmaster !== undefined) await send(here, postmaster, "SIGQUIT");
   if (postmaster?.frozen === false) await here.until(hasEnded, signal, IMMEDIATE_MS);
   await endLeftovers(here, signal);
 }
 
 /** Backends can outlive their postmaster. After a reboot, another process may have the number in the pid file. */
 async function endLeftovers(here: Installation, signal: AbortSignal): Promise<void> {
-  const { paths } = here;
+  const path = join(here.paths.data, "postmaster.pid");
   // A postmaster removes this file last, unless it is killed.
-  if ((await textOf(join(paths.data, "postmaster.pid"))) === undefined) return;
+  if (!(await here.account.exists(path))) return;
   await here.until(async () => {
-    const left = await processesOf(paths);
-    for (const one of left) send(one, "SIGKILL");
+    const left = await processesOf(here);
+    for (const one of left) await send(here, one, "SIGKILL");
     return left.length === 0;
   }, signal);
-  await rm(join(paths.data, "postmaster.pid"), { force: true });
+  await here.account.remove(path);
 }
 
 export interface Recovery {
@@ -144,8 +155,8 @@ export interface Recovery {
 }
 
 /** Read from the titles of the processes, so it needs no connection. Undefined: none names a segment. */
-export async function recoveryOf(paths: Paths): Promise<Recovery | undefined> {
-  const all = await processesOf(paths);
+export async function recoveryOf(here: Installation): Promise<Recovery | undefined> {
+  const all = await processesOf(here);
   const titled = (word: string): RunningProcess | undefined =>
     all.find(({ args }) => args.join(" ").includes(word));
   const startup = titled(" startup ");
@@ -154,26 +165,33 @@ export async function recoveryOf(paths: Paths): Promise<Recovery | undefined> {
   return { startup: startup.pid, segment, receives: titled(" walreceiver") !== undefined };
 }
 
-async function processesOf(paths: Paths): Promise<readonly RunningProcess[]> {
-  return (await everyProcess(isPostgres)).filter((one) => worksIn(one, paths));
+async function processesOf(here: Installation): Promise<readonly RunningProcess[]> {
+  const all = await everyProcess(isPostgres);
+  const belongs = await Promise.all(all.map((one) => belongsTo(here, one)));
+  return all.filter((_, index) => belongs[index]);
 }
 
-export function send(target: ProcessIdentity, signal: NodeJS.Signals): void {
-  try {
-    if (isAlive(target)) process.kill(target.pid, signal);
-  } catch {
-    // It has just ended.
-  }
+export async function send(
+  { account }: Installation,
+  target: ProcessIdentity,
+  signal: NodeJS.Signals,
+): Promise<void> {
+  if (isAlive(target)) await account.kill(target.pid, signal);
+}
+
+/** Makes a server that reads copies of pg_hba.conf or pg_ident.conf follow the operator's files. */
+export async function loadCopies(here: Installation, postmaster: Postmaster): Promise<void> {
+  if (await refreshCopies(here)) await send(here, postmaster, "SIGHUP");
 }
 
 /** A new version was installed since it started. */
 export function isReplaced({ pid }: ProcessIdentity): boolean {
-  return linkOf(`/proc/${pid}/exe`).endsWith(" (deleted)");
+  return ofProcess(pid, "exe").endsWith(" (deleted)");
 }
 
 /** Why the server has ended, as far as the end of its log tells. */
-export async function lastComplaint({ log }: Paths): Promise<string> {
-  const lines = (await endOf(log, LOG_END_BYTES)).split(/starting PostgreSQL/).at(-1) ?? "";
+export async function lastComplaint({ account, paths: { log } }: Installation): Promise<string> {
+  const lines = (await account.endOf(log, LOG_END_BYTES)).split(/starting PostgreSQL/).at(-1) ?? "";
   const found =
     /PANIC: +(.*)/.exec(lines) ??
     /LOG: {2}(.{1,200} was terminated by signal.*)/.exec(lines) ??
@@ -185,14 +203,14 @@ function isPostgres([program = ""]: readonly string[]): boolean {
   return program.startsWith("postgres: ") || /^(?:postgres|postmaster)$/.test(basename(program));
 }
 
-function worksIn({ pid }: ProcessIdentity, { data }: Paths): boolean {
-  return samePath(linkOf(`/proc/${pid}/cwd`), data);
-}
-
-function linkOf(path: string): string {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return "";
-  }
+/** Whether the process is one of the account, and works in the data directory. */
+async function belongsTo(
+  { account, paths: { data } }: Installation,
+  { pid }: ProcessIdentity,
+): Promise<boolean> {
+  const directory = ofProcess(pid, "cwd");
+  return (
+    (directory === data || directory === (await account.realpath(data))) &&
+    userOf(pid) === (await account.uid())
+  );
 }

@@ -1,5 +1,4 @@
 // Asks the primary on another node, and judges whether this machine can hold a copy of it.
-import { existsSync } from "node:fs";
 import { bytesOf, spaceAt } from "./data-directory.js";
 import type { Installation } from "./installation.js";
 import { configured, connectionTo, preparePassword, type Route } from "./settings.js";
@@ -28,7 +27,7 @@ export async function routeTo(
   addresses: readonly string[],
   signal: AbortSignal,
 ): Promise<Route> {
-  await preparePassword(here, signal);
+  await preparePassword(here);
   return { addresses, port: await configured(here, "port", signal).catch(() => "5432") };
 }
 
@@ -69,7 +68,7 @@ export async function compare(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const output = (...command: readonly string[]): Promise<string> =>
-    here.asRoot(command, signal).catch(() => "");
+    here.account.run(command, signal).catch(() => "");
   const plain = (locale: string): string => locale.toLowerCase().replaceAll("-", "");
   const [version, machine, library] = [
     await majorVersion(here, signal),
@@ -78,7 +77,7 @@ export async function compare(
   ];
   const locales = (await output("locale", "-a")).split("\n").map(plain);
   const lacking = primary.locales.filter((locale) => !locales.includes(plain(locale)));
-  const roomBytes = (await spaceAt(here.paths.data)).freeBytes + (await bytesOf(here, signal));
+  const roomBytes = (await spaceAt(here, here.paths.data)).freeBytes + (await bytesOf(here, signal));
   const megabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`;
   const [obstacle] = [
     version !== primary.version &&
@@ -94,9 +93,8 @@ export async function compare(
   ].filter((one) => one !== false);
   if (obstacle !== undefined) throw new Error(`this machine cannot hold a copy of the database: ${obstacle}`);
   const shared = await here.program(["pg_config", "--sharedir"], signal).catch(() => undefined);
-  const missing = primary.extensions.filter(
-    (name) => shared !== undefined && !existsSync(`${shared}/extension/${name}.control`),
-  );
+  const files = shared === undefined ? undefined : await here.account.namesIn(`${shared}/extension`);
+  const missing = primary.extensions.filter((name) => files?.includes(`${name}.control`) === false);
   return missing.length === 0
     ? []
     : [

@@ -1,7 +1,5 @@
 // Makes a copy that cannot follow one that can: with pg_rewind, or with pg_basebackup.
-import { existsSync } from "node:fs";
-import { readdir } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { type CopySource, defineEvent, eventReporter, lastWords } from "@systole/sdk";
 import type { Archive } from "./archive.js";
 import { BackgroundJob } from "./background-job.js";
@@ -9,7 +7,7 @@ import {
   canSpare,
   controlData,
   incompleteMark,
-  keptData,
+  kept,
   makeRoom,
   markComplete,
   spaceAt,
@@ -17,7 +15,6 @@ import {
   walDirectory,
 } from "./data-directory.js";
 import { setStartedAtBoot } from "./debian.js";
-import { textOf } from "./installation.js";
 import { findPostmaster } from "./postmaster.js";
 import { askPrimary, compare, factsOfPrimary, routeTo, toPrimary } from "./primary-facts.js";
 import type { Server } from "./server.js";
@@ -69,8 +66,8 @@ export class Replacement {
       await server.stop(false, signal);
       await setStartedAtBoot(here, false, signal);
       // An attempt that has failed may have lost the link.
-      const wal = (await walDirectory(here.paths)) ?? (await textOf(join(work, "wal-directory")));
-      if (wal !== undefined) await here.write(join(work, "wal-directory"), wal, signal);
+      const wal = (await walDirectory(here)) ?? (await here.account.textOf(join(work, "wal-directory")));
+      if (wal !== undefined) await here.account.write(join(work, "wal-directory"), wal);
       for (const fate of await makeRoom(here, primary.bytes, signal))
         if ("keptIn" in fate) this.report("postgresql.data-kept", { path: fate.keptIn });
         else this.report("postgresql.data-deleted", fate);
@@ -84,8 +81,8 @@ export class Replacement {
       await job.start(key, ["pg_basebackup", "-D", data, "-d", toPrimary(here, route), ...options], signal);
     }
     if (!(await job.ended(signal))) throw new Error(await this.failure("pg_basebackup", signal));
-    await here.write(join(data, "standby.signal"), "", signal);
-    await markComplete(here.paths);
+    await here.account.write(join(data, "standby.signal"), "");
+    await markComplete(here);
   }
 
   async rewind(source: CopySource, signal: AbortSignal): Promise<boolean> {
@@ -94,7 +91,8 @@ export class Replacement {
     const { paths } = here;
     const key = `rewind ${source.node} ${source.term}`;
     if (!(await job.is(key))) {
-      if (existsSync(incompleteMark(paths))) return this.giveUp("an earlier rewind was interrupted");
+      if (await here.account.exists(incompleteMark(paths)))
+        return this.giveUp("an earlier rewind was interrupted");
       const route = await routeTo(here, source.addresses, signal);
       // pg_rewind reads the timeline of the source from its last checkpoint, and the end of its own log from the last restartpoint.
       await askPrimary(here, route, "checkpoint", signal, CHECKPOINT_MS);
@@ -102,7 +100,7 @@ export class Replacement {
       await this.archive.flush(signal);
       await server.stop(false, signal, true);
       await this.keepLog(route, signal).catch(() => signal.throwIfAborted());
-      await here.write(incompleteMark(paths), "", signal);
+      await here.account.write(incompleteMark(paths), "");
       const options = [
         `--source-server=${toPrimary(here, route)}`,
         `--config-file=${serverFile(paths)}`,
@@ -114,20 +112,20 @@ export class Replacement {
     if (!(await job.ended(signal))) {
       // Until it says how much it copies, it has changed nothing.
       const output = await job.output();
-      if (/^pg_rewind: error/m.test(output) && !/need to copy|%\)/.test(output)) await markComplete(paths);
+      if (/^pg_rewind: error/m.test(output) && !/need to copy|%\)/.test(output)) await markComplete(here);
       return this.giveUp(await this.failure("pg_rewind", signal));
     }
     // It is consistent only when it has applied the log up to the end of the rewind.
     await server.start(source, signal).catch(() => signal.throwIfAborted());
     const stall = new Stall(here);
-    const hasRecovered = async (): Promise<boolean> => (await findPostmaster(paths))?.isOpen !== false;
+    const hasRecovered = async (): Promise<boolean> => (await findPostmaster(here))?.isOpen !== false;
     while (!(await here.until(hasRecovered, signal, WATCH_MS))) {
       await stall.watchClosed(source);
       if (stall.cannotFollow !== undefined) return this.giveUp(stall.cannotFollow);
     }
-    if ((await findPostmaster(paths)) === undefined)
+    if ((await findPostmaster(here)) === undefined)
       return this.giveUp("the server does not start afterwards");
-    await markComplete(paths);
+    await markComplete(here);
     return true;
   }
 
@@ -154,16 +152,14 @@ export class Replacement {
         .join("");
     };
     const [first, last] = [segmentOf(fork), segmentOf(control["Minimum recovery ending location"])];
-    const names = (await readdir(join(data, "pg_wal"))).filter(
+    const names = (await here.account.readdir(join(data, "pg_wal"))).filter(
       (name) => name.length === 24 && name.slice(8) >= first && name.slice(8) <= last,
     );
-    const older = (await keptData(here.paths))
-      .filter((path) => basename(path).startsWith("kept-wal-"))
-      .slice(0, 1 - KEPT_REWINDS);
-    await here.asOwner(["rm", "-rf", ...older], signal);
-    if (names.length === 0 || !canSpare(names.length * segmentBytes, await spaceAt(work))) return;
+    const older = (await kept(here, "wal")).slice(0, 1 - KEPT_REWINDS);
+    await here.account.run(["rm", "-rf", ...older], signal);
+    if (names.length === 0 || !canSpare(names.length * segmentBytes, await spaceAt(here, work))) return;
     const path = join(work, `kept-wal-${timeStamp(here)}`);
-    await here.asOwner(
+    await here.account.run(
       ["install", "-m", "600", "-D", "-t", path, ...names.map((name) => join(data, "pg_wal", name))],
       signal,
     );

@@ -2,7 +2,7 @@
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
 import type { Installation } from "./installation.js";
-import { AGENT_ROLE, passwordOf, REPLICATION_ROLE, serverFile } from "./settings.js";
+import { AGENT_ROLE, REPLICATION_ROLE, serverFile } from "./settings.js";
 
 const ITERATIONS = 4096;
 /** A crash recovery may come first. */
@@ -46,8 +46,8 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
 }
 
 /** The password as PostgreSQL stores it (RFC 5803), so that no log can show it. The same password gives the same text. */
-export async function verifierOf({ paths }: Installation): Promise<string> {
-  const password = await passwordOf(paths);
+export async function verifierOf({ account, paths }: Installation): Promise<string> {
+  const password = await account.secret(paths.passwordFile);
   const hmac = (key: string | Buffer, text: string): Buffer =>
     createHmac("sha256", key).update(text).digest();
   const salt = createHash("sha256")

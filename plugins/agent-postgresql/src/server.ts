@@ -1,8 +1,8 @@
 // The server on this machine, and the changes of its role.
-import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { type Confirmers, type CopySource, timeLimit, waitFor } from "@systole/sdk";
 import { processAt } from "@systole/sdk/node";
+import { prepareAccess } from "./access.js";
 import { isStandby } from "./data-directory.js";
 import { setStartedAtBoot, stopUnit, unitOf } from "./debian.js";
 import type { Installation } from "./installation.js";
@@ -12,7 +12,8 @@ import { createRoles } from "./roles.js";
 import { Session } from "./session.js";
 import {
   configured,
-  prepareFiles,
+  preparePassword,
+  prepareSettings,
   REPLICATION_ROLE,
   type Settings,
   standbyNames,
@@ -48,7 +49,7 @@ export class Server {
   }
 
   async running(): Promise<Postmaster> {
-    const postmaster = await findPostmaster(this.here.paths);
+    const postmaster = await findPostmaster(this.here);
     if (postmaster?.isOwn !== true) throw new Error("PostgreSQL does not run");
     return postmaster;
   }
@@ -59,44 +60,45 @@ export class Server {
 
   /** On a connection of its own, because it may take minutes. */
   async checkpoint(signal: AbortSignal): Promise<void> {
-    const session = new Session();
+    const session = new Session(this.here.account);
     await session.rows(await this.running(), "checkpoint", signal).finally(() => session.close());
   }
 
   async found(signal: AbortSignal): Promise<void> {
-    await prepareFiles(this.here, signal);
-    if (!isStandby(this.here.paths)) await createRoles(this.here, signal);
+    await this.prepareFiles(signal);
+    if (!(await isStandby(this.here))) await createRoles(this.here, signal);
   }
 
   async start(source: CopySource | undefined, signal: AbortSignal): Promise<void> {
     const { here } = this;
-    if ((await findPostmaster(here.paths)) !== undefined) return this.follow(source, signal);
-    await Promise.all([prepareFiles(here, signal), setStartedAtBoot(here, false, signal)]);
-    await here.write(join(here.paths.data, "standby.signal"), "", signal);
-    await rm(join(here.paths.data, "recovery.signal"), { force: true });
+    if ((await findPostmaster(here)) !== undefined) return this.follow(source, signal);
+    await Promise.all([this.prepareFiles(signal), setStartedAtBoot(here, false, signal)]);
+    await here.account.write(join(here.paths.data, "standby.signal"), "");
+    await here.account.remove(join(here.paths.data, "recovery.signal"));
     await this.setSource(source, signal);
     await launch(here, true, this.resource, signal);
-    this.waitsIn = (await findPostmaster(here.paths))?.pid;
+    this.waitsIn = (await findPostmaster(here))?.pid;
   }
 
   /** `checkpoints`: also on a standby. */
-  async stop(urgent: boolean, signal: AbortSignal, checkpoints = !isStandby(this.here.paths)): Promise<void> {
+  async stop(urgent: boolean, signal: AbortSignal, checkpoints = false): Promise<void> {
     const { here } = this;
-    const postmaster = await findPostmaster(here.paths);
+    const postmaster = await findPostmaster(here);
     const unit = postmaster?.isOwn === false ? await unitOf(here, postmaster.pid, signal) : undefined;
     if (unit !== undefined) await stopUnit(here, unit, signal);
-    if (postmaster?.isOwn === true && postmaster.isOpen && !postmaster.frozen && !urgent && checkpoints)
+    const answers = postmaster?.isOwn === true && postmaster.isOpen && !postmaster.frozen;
+    if (answers && !urgent && (checkpoints || !(await isStandby(here))))
       await this.prepareStop(timeLimit(CHECKPOINT_MS, signal)).catch(() => signal.throwIfAborted());
     await shutDown(here, urgent, signal);
     // One whose files were deleted is not found any more, and would hold the port for a minute.
-    if (this.observer.postmaster !== undefined) send(this.observer.postmaster, "SIGQUIT");
+    if (this.observer.postmaster !== undefined) await send(this.here, this.observer.postmaster, "SIGQUIT");
     this.observer.session.close();
   }
 
   async follow(source: CopySource | undefined, signal: AbortSignal): Promise<void> {
     const hasChanged = await this.setSource(source, signal);
     const postmaster = await this.running();
-    if (!postmaster.isOpen) return send(postmaster, "SIGHUP");
+    if (!postmaster.isOpen) return send(this.here, postmaster, "SIGHUP");
     const limit = timeLimit(RELOAD_MS, signal);
     if (
       hasChanged ||
@@ -107,7 +109,7 @@ export class Server {
     // The startup process ends the receiver only when it gets round to it.
     const { receiver } = await this.observer.ask(postmaster, limit);
     const found = processAt(receiver ?? 0, ([title = ""]) => title.includes("walreceiver"));
-    if (found !== undefined) send(found, found.frozen ? "SIGKILL" : "SIGTERM");
+    if (found !== undefined) await send(this.here, found, found.frozen ? "SIGKILL" : "SIGTERM");
     await this.rows("select pg_wal_replay_resume() where pg_is_wal_replay_paused()", limit);
   }
 
@@ -121,8 +123,8 @@ export class Server {
       (await this.observer.ask(postmaster, signal)).names !== role["synchronous_standby_names"]
     )
       await this.setRole(role, signal);
-    await here.write(join(here.paths.data, "promote"), "", signal);
-    send(postmaster, "SIGUSR1");
+    await here.account.write(join(here.paths.data, "promote"), "");
+    await send(this.here, postmaster, "SIGUSR1");
     await here.until(
       async () => (await this.running()).isOpen && !(await this.observer.ask(postmaster, signal)).isStandby,
       signal,
@@ -160,14 +162,19 @@ export class Server {
       (await this.rows<{ at: string }>("select pg_conf_load_time()::text as at", signal))[0]?.at;
     for (let round = 0; round < 2; round += 1) {
       const before = await loaded();
-      send(await this.running(), "SIGHUP");
+      await send(this.here, await this.running(), "SIGHUP");
       await this.here.until(async () => (await loaded()) !== before, signal);
     }
   }
 
+  private async prepareFiles(signal: AbortSignal): Promise<void> {
+    await preparePassword(this.here);
+    await Promise.all([prepareSettings(this.here, signal), prepareAccess(this.here, signal)]);
+  }
+
   private async setRole(role: Settings, signal: AbortSignal): Promise<void> {
     this.role = role;
-    await writeRole(this.here, role, signal);
+    await writeRole(this.here, role);
     await this.reload(timeLimit(RELOAD_MS, signal));
     const { names } = await this.observer.ask(await this.running(), signal);
     if (names !== role["synchronous_standby_names"])
@@ -179,16 +186,16 @@ export class Server {
   private async setSource(source: CopySource | undefined, signal: AbortSignal): Promise<boolean> {
     const { here } = this;
     const port =
-      source && String((await findPostmaster(here.paths))?.port || (await configured(here, "port", signal)));
+      source && String((await findPostmaster(here))?.port || (await configured(here, "port", signal)));
     [this.source, this.role] = [
       source,
       standbySettings(source && { ...source, port: port ?? "" }, here.paths),
     ];
-    return writeRole(here, this.role, signal);
+    return writeRole(here, this.role);
   }
 
   private async prepareStop(signal: AbortSignal): Promise<void> {
-    const flushed = isStandby(this.here.paths) ? undefined : await this.flushed(signal);
+    const flushed = (await isStandby(this.here)) ? undefined : await this.flushed(signal);
     await waitFor(this.checkpoint(signal), { signal });
     if (flushed !== undefined) await this.rows(END_OTHER_SENDERS, timeLimit(RELOAD_MS), [flushed]);
   }

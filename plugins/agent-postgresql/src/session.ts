@@ -1,6 +1,9 @@
 // A connection to the server on this machine, which is kept, so that clients cannot take the last one away.
+import { Socket } from "node:net";
+import { join } from "node:path";
 import { errorText, waitFor } from "@systole/sdk";
 import { Client } from "pg";
+import type { Account } from "./account.js";
 import type { Postmaster } from "./postmaster.js";
 import { AGENT_ROLE } from "./settings.js";
 
@@ -28,6 +31,8 @@ export class Session {
     | undefined;
   /** The last query, which may have outlasted its caller. */
   private pending: Promise<unknown> = Promise.resolve();
+
+  constructor(private readonly account: Account) {}
 
   async rows<Row>(
     postmaster: Postmaster,
@@ -57,11 +62,13 @@ export class Session {
     [this.open, this.pending] = [undefined, Promise.resolve()];
   }
 
-  private connect({ pid, port, socketDirectory: host }: Postmaster): NonNullable<Session["open"]> {
+  private connect({ pid, port, socketDirectory }: Postmaster): NonNullable<Session["open"]> {
     if (this.open !== undefined) return this.open;
+    const socket = new Socket();
     const client = new Client({
-      host,
-      port,
+      stream: () => socket,
+      // Otherwise a server that asks for a password would get one from root's .pgpass.
+      password: () => Promise.reject(new Error("pg_hba.conf lacks Systole's lines")),
       user: AGENT_ROLE,
       database: "postgres",
       application_name: "systole",
@@ -70,7 +77,12 @@ export class Session {
     });
     const drop = (): void =>
       void (this.open?.client === client && ((this.open = undefined), client.connection.stream.destroy()));
-    const ready = client.on("error", drop).connect();
+    const ready = this.account.withSocket(join(socketDirectory, `.s.PGSQL.${port}`), (held) => {
+      if (socket.destroyed) throw new Error("the connection was closed");
+      // The client knows only the directory of a socket, and adds the name itself.
+      socket.connect = (): Socket => Socket.prototype.connect.call(socket, held);
+      return client.on("error", drop).connect();
+    });
     ready.catch(drop);
     return (this.open = { pid, client, ready });
   }

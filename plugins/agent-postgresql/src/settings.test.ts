@@ -8,7 +8,6 @@ import { Installation, pathsOf } from "./installation.js";
 import { confirmersIn, connectionTo, standbyNames, writeRole } from "./settings.js";
 
 const parameterFiles = { password: "/etc/ha.d/postgresql.password" };
-const { signal } = new AbortController();
 
 it("derives the paths of a cluster of Debian, and lets each be replaced", () => {
   expect(pathsOf({ parameters: { cluster: "15/main", data: "/srv/pg/" }, parameterFiles })).toMatchObject({
@@ -57,7 +56,7 @@ it("replaces the settings of the role, and keeps the operator's", async () => {
     "work_mem = '8MB'\n  Primary_Conninfo='host=old'\nrecovery_target_time = 'now'\nfsync = on",
   );
   const role = { primary_conninfo: connectionTo({ addresses: ["::1"], port: "5432" }, paths, "bravo") };
-  expect([await writeRole(here, role, signal), await writeRole(here, role, signal)]).toEqual([true, false]);
+  expect([await writeRole(here, role), await writeRole(here, role)]).toEqual([true, false]);
   expect(await readFile(file, "utf8")).toMatch(
     /^work_mem = '8MB'\nfsync = on\nprimary_conninfo = 'host=''::1'' .*systole-it\\\\''s-.*'\n$/,
   );

@@ -1,12 +1,9 @@
 // The settings that replication needs. The operator's postgresql.conf is not changed: the server starts with a file of the agent, which has defaults,
 // then includes the operator's, then has what must be so. The role is in postgresql.auto.conf, where it also binds a server that is started by hand.
-import { existsSync } from "node:fs";
-import { lchown, mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { type Confirmers, type CopySource, readSecret } from "@systole/sdk";
-import { LOCAL_SECRETS } from "@systole/sdk/node";
+import type { Confirmers, CopySource } from "@systole/sdk";
 import { spaceAt } from "./data-directory.js";
-import { type Installation, type Paths, textOf } from "./installation.js";
+import type { Installation, Paths } from "./installation.js";
 
 /** A superuser without a password, as which only root on the same machine can connect. */
 export const AGENT_ROLE = "systole";
@@ -18,15 +15,6 @@ const SLOT_SHARE = 0.25;
 const KEPT = { share: 0.04, mostBytes: 512 * MB } as const;
 /** After so long a silent peer's connection is closed. */
 const SILENCE = "10s";
-
-const ACCESS: Readonly<Record<string, readonly string[]>> = {
-  hba_file: [
-    `local all ${AGENT_ROLE} peer map=${AGENT_ROLE}`,
-    `hostssl replication,postgres ${REPLICATION_ROLE} all scram-sha-256`,
-  ],
-  ident_file: [`${AGENT_ROLE} root ${AGENT_ROLE}`],
-};
-const [BEGIN, END] = ["# Systole needs these lines for replication.\n", "# End of Systole's lines.\n"];
 
 export type Settings = Readonly<Record<string, string>>;
 
@@ -44,16 +32,14 @@ export function configured(
   return here.program(["postgres", "-C", name, "-D", config, ...options], signal);
 }
 
-/** Writes all files that the server needs but for its role. */
-export async function prepareFiles(here: Installation, signal: AbortSignal): Promise<void> {
+/** Writes the configuration of the server but for its role. */
+export async function prepareSettings(here: Installation, signal: AbortSignal): Promise<void> {
   const { paths } = here;
-  await preparePassword(here, signal);
   const [ssl, walLevel] = await Promise.all([
     configured(here, "ssl", signal),
     configured(here, "wal_level", signal),
-    setAccess(here, true, signal),
   ]);
-  const { totalBytes } = await spaceAt(join(paths.data, "pg_wal"));
+  const { totalBytes } = await spaceAt(here, join(paths.data, "pg_wal"));
   const megabytes = (bytes: number): string => `${Math.ceil(bytes / MB)}MB`;
   const defaults = {
     max_slot_wal_keep_size: megabytes(totalBytes * SLOT_SHARE),
@@ -71,44 +57,23 @@ export async function prepareFiles(here: Installation, signal: AbortSignal): Pro
   };
   const text = `# Written by Systole at each start. Your settings belong in the file that is included below.
 ${linesOf(defaults)}include ${quoted(join(paths.config, "postgresql.conf"))}\n${linesOf(needed)}`;
-  await here.write(serverFile(paths), text, signal);
+  await here.account.write(serverFile(paths), text);
 }
 
-export async function preparePassword(here: Installation, signal: AbortSignal): Promise<void> {
-  const { work } = here.paths;
-  const { uid, gid } = await here.owner(signal);
-  await mkdir(work, { recursive: true });
-  await lchown(work, uid, gid);
-  const password = (await passwordOf(here.paths)).replaceAll(/[\\:]/g, "\\$&");
-  await here.write(join(work, "pgpass"), `*:*:*:${REPLICATION_ROLE}:${password}\n`, signal);
-}
-
-export function passwordOf({ passwordFile }: Paths): Promise<string> {
-  return readSecret({ file: passwordFile }, LOCAL_SECRETS);
+/** Also makes the agent's directory. */
+export async function preparePassword({ account, paths }: Installation): Promise<void> {
+  await account.provideDirectory(paths.work, 0o755);
+  const password = (await account.secret(paths.passwordFile)).replaceAll(/[\\:]/g, "\\$&");
+  await account.write(join(paths.work, "pgpass"), `*:*:*:${REPLICATION_ROLE}:${password}\n`);
 }
 
 /** Peers need not trust it: channel binding ties the connection to the password. */
 async function ownCertificate(here: Installation, signal: AbortSignal): Promise<Settings> {
   const [certificate, key] = [join(here.paths.work, "server.crt"), join(here.paths.work, "server.key")];
   const request = ["req", "-x509", "-nodes", "-newkey", "rsa:2048", "-days", "36500", "-subj", "/CN=systole"];
-  if (!(await textOf(certificate)))
-    await here.asOwner(["openssl", ...request, "-keyout", key, "-out", certificate], signal);
+  if (!(await here.account.textOf(certificate)))
+    await here.account.run(["openssl", ...request, "-keyout", key, "-out", certificate], signal);
   return { ssl: "on", ssl_cert_file: certificate, ssl_key_file: key };
-}
-
-/** Puts the agent's lines first in pg_hba.conf and pg_ident.conf, or removes them. They are the same on all nodes. */
-export async function setAccess(here: Installation, isWanted: boolean, signal: AbortSignal): Promise<void> {
-  const edit = async (setting: string, lines: readonly string[]): Promise<void> => {
-    const path = await configured(here, setting, signal);
-    const [text = "", mode] = [
-      await textOf(path),
-      existsSync(path) ? (await stat(path)).mode & 0o777 : 0o640,
-    ];
-    const [from, to] = [text.indexOf(BEGIN), text.indexOf(END)];
-    const rest = from >= 0 && to > from ? text.slice(0, from) + text.slice(to + END.length) : text;
-    await here.write(path, isWanted ? `${BEGIN}${lines.join("\n")}\n${END}${rest}` : rest, signal, mode);
-  };
-  await Promise.all(Object.entries(ACCESS).map(([setting, lines]) => edit(setting, lines)));
 }
 
 export interface Route {
@@ -189,14 +154,10 @@ const ROLE_LINE =
   /^[ \t]*(?:synchronous_standby_names|primary_conninfo|primary_slot_name|restore_command|recovery_target\w*|recovery_min_apply_delay|wal_retrieve_retry_interval|wal_receiver_timeout|max_standby_\w+_delay)\b.*\n?/gim;
 
 /** Replaces the settings of the role in postgresql.auto.conf. Returns whether the file has changed. */
-export async function writeRole(
-  here: Installation,
-  settings: Settings,
-  signal: AbortSignal,
-): Promise<boolean> {
+export async function writeRole(here: Installation, settings: Settings): Promise<boolean> {
   const path = join(here.paths.data, "postgresql.auto.conf");
-  const rest = ((await textOf(path)) ?? "").replaceAll(ROLE_LINE, "").replace(/(?<=[^\n])$/, "\n");
-  return here.write(path, rest + linesOf(settings), signal);
+  const rest = ((await here.account.read(path)) ?? "").replaceAll(ROLE_LINE, "").replace(/(?<=[^\n])$/, "\n");
+  return here.account.write(path, rest + linesOf(settings));
 }
 
 function linesOf(settings: Settings): string {

@@ -1,18 +1,24 @@
 // Takes a database into a cluster, and gives it back.
-import { existsSync } from "node:fs";
-import { readFile, readlink, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Admission, errorText, type Release, type ServiceProposal } from "@systole/sdk";
-import { everyProcess, samePath } from "@systole/sdk/node";
-import { identityOf, isMountPoint, isStandby, isUsed, keptData } from "./data-directory.js";
-import { debianClusters, setStartedAtBoot, startCommand, unitOf } from "./debian.js";
-import { type Host, Installation, pathsOf, textOf } from "./installation.js";
+import { everyProcess } from "@systole/sdk/node";
+import { removeAccess } from "./access.js";
+import { Account, isRoot, nameOfUser, ofProcess, userOf } from "./account.js";
+import { identityOf, isMountPoint, isStandby, isUsed, kept } from "./data-directory.js";
+import {
+  canTakeFromBoot,
+  debianClusters,
+  setStartedAtBoot,
+  startAlone,
+  startCommand,
+  unitOf,
+} from "./debian.js";
+import { type Host, Installation, pathsOf } from "./installation.js";
 import { findPostmaster } from "./postmaster.js";
 import { compare, factsOfPrimary, majorVersion, routeTo } from "./primary-facts.js";
-import { AGENT_ROLE, configured, REPLICATION_ROLE, serverFile, setAccess, writeRole } from "./settings.js";
+import { AGENT_ROLE, configured, REPLICATION_ROLE, serverFile, writeRole } from "./settings.js";
 
 const OLDEST_VERSION = 15;
-const START_MS = 600_000;
 const PROGRAMS = ["postgres", "pg_controldata", "pg_basebackup", "pg_rewind", "psql"];
 
 type Parameters = Readonly<Record<string, string>>;
@@ -37,12 +43,12 @@ export async function propose(
   const { data, config } = here.paths;
   const [problem] = await problemsOf(here, signal);
   if (problem !== undefined) throw new Error(problem);
-  if ((await identityOf(here.paths)) === undefined) throw new Error(`${data} has no database; create one`);
-  if (isStandby(here.paths))
+  if ((await identityOf(here)) === undefined) throw new Error(`${data} has no database; create one`);
+  if (await isStandby(here))
     throw new Error(
       `${data} is a standby; run this on the machine with the primary, or remove its standby.signal if there is none any more`,
     );
-  const postmaster = await findPostmaster(here.paths);
+  const postmaster = await findPostmaster(here);
   if (postmaster !== undefined && String(postmaster.port) !== (await configured(here, "port", signal)))
     throw new Error(
       `PostgreSQL uses the port ${postmaster.port}, which is not that of its configuration; write all its settings into ${join(config, "postgresql.conf")}`,
@@ -66,29 +72,33 @@ export async function propose(
 /** Debian's clusters, and other servers that run. */
 async function databasesHere(host: Host, signal: AbortSignal): Promise<readonly Parameters[]> {
   const found: Parameters[] = [];
-  for (const cluster of await debianClusters()) {
+  const ofDebian = new Account("postgres", "/", host.processes);
+  for (const cluster of await debianClusters(ofDebian)) {
     const { paths } = installationOf({ cluster }, host);
     const written =
       /^[ \t]*data_directory[ \t=]*'(.*?)'/m.exec(
-        (await textOf(join(paths.config, "postgresql.conf"))) ?? "",
+        (await ofDebian.textOf(join(paths.config, "postgresql.conf"))) ?? "",
       )?.[1] ?? paths.data;
     found.push({ cluster, ...(written !== paths.data && { data: written }) });
   }
   for (const { pid, args } of await everyProcess(([program = ""]) =>
     /(?:^|\/)(?:postgres|postmaster)$/.test(program),
   )) {
-    const data = await readlink(`/proc/${pid}/cwd`);
-    if (found.some((one) => samePath(installationOf(one, host).paths.data, data))) continue;
-    const uid = /^Uid:\s+(\d+)/m.exec(await readFile(`/proc/${pid}/status`, "utf8"))?.[1] ?? "";
-    const user = (
-      await host.processes.run({ command: "id", args: ["-nu", uid], timeoutMs: START_MS }, signal)
-    ).stdout.trim();
+    const [data, uid] = [ofProcess(pid, "cwd"), userOf(pid)];
+    // PostgreSQL does not run as root, but any user can give that name to a program that does.
+    if (data === "" || !(uid > 0)) continue;
+    const user = await nameOfUser(uid, host.processes, signal);
+    const account = new Account(user, "/", host.processes);
+    const known = await Promise.all(
+      found.map((one) => account.realpath(installationOf(one, host).paths.data)),
+    );
+    if (known.includes(data)) continue;
     const file = /config[_-]file=([^\0]+)/.exec(args.join("\0"))?.[1];
-    const directory = existsSync(join(data, "postgresql.conf"))
+    const directory = (await account.exists(join(data, "postgresql.conf")))
       ? data
       : (args[args.indexOf("-D") + 1] ?? data);
     const config = file === undefined ? directory : dirname(file);
-    const programs = dirname(await readlink(`/proc/${pid}/exe`));
+    const programs = dirname(ofProcess(pid, "exe"));
     found.push({ data, ...(config !== data && { config }), programs, ...(user !== "postgres" && { user }) });
   }
   return found;
@@ -100,15 +110,17 @@ function installationOf(parameters: Parameters, host: Host): Installation {
 
 /** What keeps this machine from running a copy. It needs no data for that. */
 export async function problemsOf(here: Installation, signal: AbortSignal): Promise<readonly string[]> {
-  const { programs, data } = here.paths;
-  const missing = PROGRAMS.find((name) => !existsSync(join(programs, name)));
-  if (missing !== undefined)
-    return [`there is no ${join(programs, missing)}; install the same version of PostgreSQL on each node`];
-  if (process.getuid?.() !== 0) return [];
+  const { programs, data, user } = here.paths;
+  for (const path of PROGRAMS.map((name) => join(programs, name)))
+    if (!(await here.account.exists(path)))
+      return [
+        `there is no ${path} for the account ${user}; install the same version of PostgreSQL on each node`,
+      ];
+  if (!isRoot()) return [];
   const version = await majorVersion(here, signal);
   if (version < OLDEST_VERSION)
     return [`PostgreSQL ${version} is too old; upgrade it to ${OLDEST_VERSION} or later`];
-  return (await isMountPoint(data))
+  return (await isMountPoint(here, data))
     ? [`${data} is a mount point, so its data could not be set aside; move it into a directory below that`]
     : [];
 }
@@ -119,7 +131,7 @@ export async function remarksOf(here: Installation, signal: AbortSignal): Promis
   const [commit, fsync, pages, level] = await Promise.all(
     ["synchronous_commit", "fsync", "full_page_writes", "wal_level"].map(setting),
   );
-  const kept = (await keptData(here.paths)).filter((path) => !path.startsWith(`${here.paths.work}/`));
+  const [former, { config, user }] = [await kept(here, "data"), here.paths];
   return [
     ["off", "local", "remote_write"].includes(commit ?? "") &&
       `synchronous_commit is ${commit}, so a failure can lose acknowledged commits; set it to on`,
@@ -127,7 +139,9 @@ export async function remarksOf(here: Installation, signal: AbortSignal): Promis
     pages === "off" && "full_page_writes is off, so a former primary cannot be rewound, and is copied anew",
     level === "logical" &&
       "logical replication slots stay on their node, so subscribers must be set up again after a failover",
-    kept.length > 0 && `former data is kept in ${kept.join(", ")}; delete it when you no longer need it`,
+    !(await canTakeFromBoot(here)) &&
+      `a boot starts PostgreSQL without Systole, because the account ${user} may not change ${join(config, "start.conf")}; write manual into it`,
+    former.length > 0 && `former data is kept in ${former.join(", ")}; delete it when you no longer need it`,
   ].filter((remark) => remark !== false);
 }
 
@@ -137,7 +151,7 @@ export async function admit(
   signal: AbortSignal,
 ): Promise<Admission> {
   const { data, work } = here.paths;
-  const hadWork = existsSync(work);
+  const hadWork = await here.account.exists(work);
   try {
     // The copy makes the same checks later, so a primary that cannot be asked now refuses nothing.
     const primary = await factsOfPrimary(here, await routeTo(here, nodes, signal), signal).catch(
@@ -147,14 +161,14 @@ export async function admit(
       typeof primary === "string"
         ? [`the primary cannot be asked yet, so the copy may have to wait: ${primary}`]
         : await compare(here, primary, signal);
-    const isWorthAsking = (await identityOf(here.paths)) !== undefined && (await isUsed(here, signal));
+    const isWorthAsking = (await identityOf(here)) !== undefined && (await isUsed(here, signal));
     return { warnings, ...(isWorthAsking && { usedData: `the database in ${data}` }) };
   } finally {
     if (!hadWork)
-      await here.asOwner(["rm", "-f", join(work, "pgpass")], signal).then(
-        () => rm(work, { recursive: true }),
-        () => undefined,
-      );
+      await here.account
+        .remove(join(work, "pgpass"))
+        .then(() => here.account.withdrawDirectory(work))
+        .catch(() => undefined);
   }
 }
 
@@ -163,27 +177,31 @@ export async function release(
   { hasLatestData, starts }: Release,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
+  const { account } = here;
   const { data, config, work } = here.paths;
-  if (!existsSync(work) || (await findPostmaster(here.paths)) !== undefined) return [];
-  await rm(join(work, "pgpass"), { force: true });
-  if ((await identityOf(here.paths)) === undefined) return [`${data} has no complete database.`];
-  const [signalFile, command] = [join(data, "standby.signal"), startCommand(here)];
-  const lastStart = (await textOf(join(data, "postmaster.opts"))) ?? "";
+  if (!(await account.exists(work)) || (await findPostmaster(here)) !== undefined) return [];
+  await account.remove(join(work, "pgpass"));
+  if ((await identityOf(here)) === undefined) return [`${data} has no complete database.`];
+  const [signalFile, command] = [join(data, "standby.signal"), startCommand(here.paths)];
+  const lastStart = (await account.textOf(join(data, "postmaster.opts"))) ?? "";
   // Otherwise the data is still the machine's own.
-  const isCopy = isStandby(here.paths) || lastStart.includes(serverFile(here.paths));
+  const isCopy = (await isStandby(here)) || lastStart.includes(serverFile(here.paths));
   const isBehind = isCopy && !hasLatestData;
-  if (isCopy) await writeRole(here, {}, signal);
-  await (isBehind ? here.write(signalFile, "", signal) : rm(signalFile, { force: true }));
-  const kept = `${data} keeps a copy of the database, which is stopped and no longer follows.`;
+  if (isCopy) await writeRole(here, {});
+  await (isBehind ? here.account.write(signalFile, "") : account.remove(signalFile));
+  const keeps = `${data} keeps a copy of the database, which is stopped and no longer follows.`;
   // A machine that had no cluster of Debian before it joined has none again.
-  if (!existsSync(join(config, "postgresql.conf"))) return [`${kept} It has no configuration.`];
-  await setStartedAtBoot(here, !isBehind, signal);
-  await setAccess(here, false, signal);
+  if (!(await account.exists(join(config, "postgresql.conf")))) return [`${keeps} It has no configuration.`];
+  const left = [
+    (await setStartedAtBoot(here, !isBehind, signal)) ?? [],
+    await removeAccess(here, signal),
+  ].flat();
   if (isBehind)
     return [
-      `${kept} \`${command.join(" ")}\` opens it for reading, and \`select pg_promote()\` then for writing.`,
+      `${keeps} \`${command}\` opens it for reading, and \`select pg_promote()\` then for writing.`,
+      ...left,
     ];
-  if (!starts) return [`\`${command.join(" ")}\` starts PostgreSQL without Systole.`];
-  await here.asRoot(command, signal, { timeoutMs: START_MS });
-  return [`PostgreSQL runs with the data in ${data}, without Systole.`];
+  if (!starts) return [`\`${command}\` starts PostgreSQL without Systole.`, ...left];
+  await startAlone(here, signal);
+  return [`PostgreSQL runs with the data in ${data}, without Systole.`, ...left];
 }

@@ -53,7 +53,7 @@ export class Stall {
 
   /** For a standby that takes no connection. */
   async watchClosed(source: CopySource | undefined): Promise<void> {
-    const segment = (await recoveryOf(this.here.paths))?.segment;
+    const segment = (await recoveryOf(this.here))?.segment;
     this.watch(source, segment, segment !== undefined);
   }
 

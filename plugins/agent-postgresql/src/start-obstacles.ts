@@ -1,5 +1,7 @@
 // Mistakes in the configuration files with which a running server goes on, but the next one would not start.
-import { findPostmaster } from "./postmaster.js";
+import { errorText } from "@systole/sdk";
+import { isStandby } from "./data-directory.js";
+import { findPostmaster, loadCopies } from "./postmaster.js";
 import type { Server } from "./server.js";
 
 /** These views read the files anew. A rule that has an error and a type is only one that never matches. */
@@ -19,8 +21,13 @@ select format('shared_preload_libraries names %s, which is not installed', libra
 
 /** Undefined: there is none, or no server that could tell. */
 export async function startObstacle(server: Server, signal: AbortSignal): Promise<string | undefined> {
-  const postmaster = await findPostmaster(server.here.paths);
+  const postmaster = await findPostmaster(server.here);
   if (postmaster?.isOwn !== true || !postmaster.isOpen) return undefined;
+  // A standby is asked about files that are not in place yet, and which its server must not get.
+  const unread = (await isStandby(server.here))
+    ? undefined
+    : await loadCopies(server.here, postmaster).catch(errorText);
+  if (unread !== undefined) return unread;
   const rows = await server.rows<{ text: string }>(OBSTACLES, signal).catch(() => []);
   return rows[0]?.text;
 }

@@ -1,7 +1,8 @@
 // The regular work beside a running server.
 import { timeLimit } from "@systole/sdk";
+import { ifRefused } from "./account.js";
 import type { Archive } from "./archive.js";
-import { besideControlFile, type Postmaster, raisedSettings } from "./postmaster.js";
+import { besideControlFile, loadCopies, type Postmaster, raisedSettings } from "./postmaster.js";
 import { verifierOf } from "./roles.js";
 import type { Server } from "./server.js";
 import { REPLICATION_ROLE, writeRole } from "./settings.js";
@@ -35,6 +36,8 @@ export class Upkeep {
   async run(others: readonly string[], signal: AbortSignal): Promise<void> {
     const { server } = this;
     const postmaster = await server.running();
+    // The server keeps its rules while the operator's file cannot be read, and `test` reports that.
+    await loadCopies(server.here, postmaster).catch(ifRefused);
     if (!postmaster.isOpen) return this.stall.watchClosed(server.source);
     const isStandby = server.observer.last?.isStandby !== false;
     await this.noteSettings(postmaster, signal);
@@ -58,7 +61,7 @@ export class Upkeep {
     if (
       role !== undefined &&
       observer.last?.connection !== role["primary_conninfo"] &&
-      (await writeRole(here, role, signal))
+      (await writeRole(here, role))
     )
       await server.reload(signal);
     const [{ isPaused = false } = {}] = await server.rows<{ isPaused: boolean }>(

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { sendSignal } from "../lab-kit/host.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { formCluster } from "../lab-kit/init-and-join.js";
 import { TWO } from "../lab-kit/machine-files.js";
 import { powerFiles } from "../lab-kit/power.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
@@ -206,6 +207,39 @@ describeInLab("PostgreSQL", () => {
     await native.writesAgain();
     return [native, ...(native.lab.nodes as [Machine, Machine])];
   }
+
+  it(
+    "fails over with a configuration and a data directory in directories of root, which stay root's",
+    { timeout: 600_000 },
+    async () => {
+      const native = await NativeLab.withMachines({ nodes: TWO });
+      onTestFinished(() => native.lab.close());
+      const [alpha, bravo] = native.lab.nodes as [Machine, Machine];
+      const own = "/etc/postgresql/15/main";
+      await sh(
+        alpha,
+        `cd ${own}; echo postgres >admins; sed -i 's/^host all postgres /host all @admins /' pg_hba.conf`,
+      );
+      for (const machine of [alpha, bravo]) await sh(machine, `chown -R root ${own}; chown root ${DISK}/15`);
+      const files = `cd ${own}; stat -c %U *; cat *.conf`;
+      const before = await sh(alpha, files);
+      await formCluster(native.lab, { init: ["--address", ADDRESS, "--service", "postgresql"] });
+      await native.whole();
+      native.write();
+      await native.writesAgain();
+      for (const pid of native.serverOf(alpha)) sendSignal(pid, "SIGKILL");
+      await native.until("the failover", () => native.primary() === bravo);
+      await native.whole();
+      expect(await native.lostRows()).toEqual([]);
+      expect([await sh(alpha, files), await sh(bravo, files)]).toEqual([before, before]);
+
+      await sh(bravo, `sed -i '1i host template1 all all reject' ${own}/pg_hba.conf`);
+      const refusal = async (): Promise<string> =>
+        (await native.lab.client.run(["psql", `host=${ADDRESS} user=postgres dbname=template1`, "-c", ""]))
+          .stderr;
+      await expect.poll(refusal, SOON).toContain("rejects connection");
+    },
+  );
 
   const FENCED = {
     files: powerFiles(TWO),
