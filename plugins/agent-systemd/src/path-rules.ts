@@ -25,6 +25,10 @@ export function isConfiguration(path: string): boolean {
   );
 }
 
+export function isCertificate(path: string): boolean {
+  return CERTIFICATE.test(path);
+}
+
 export function mayBeData(path: string): boolean {
   return !PASSING.test(path) && !COMMON.test(path) && !/^\/etc(?:\/|$)/.test(path);
 }

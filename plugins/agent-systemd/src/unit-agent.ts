@@ -23,7 +23,7 @@ export class UnitAgent implements ResourceAgent {
 
   constructor(
     private readonly units: SystemdUnits,
-    processes: Processes,
+    private readonly processes: Processes,
   ) {
     this.packages = new Packages(processes);
   }
@@ -56,8 +56,10 @@ export class UnitAgent implements ResourceAgent {
 
   async needs({ args }: ResourceSpec, signal: AbortSignal): Promise<ServiceNeeds> {
     const name = unitName(args[0]);
-    const { units, packages } = this;
-    return name.ok ? needsOf(name.unit, { units, packages }, signal) : { configuration: [], data: [] };
+    const { units, packages, processes } = this;
+    return name.ok
+      ? needsOf(name.unit, { units, packages, processes }, signal)
+      : { configuration: [], data: [] };
   }
 
   async loadedAtMs({ args }: ResourceSpec, signal: AbortSignal): Promise<number> {

@@ -1,10 +1,11 @@
 // Tests the rules by which the files of a unit are found, and by which they count as loaded.
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
+import { NodeProcesses } from "@systole/core/node";
 import { expect, it, onTestFinished } from "vitest";
 import { loadIn, provenAtMs } from "./loaded-files.js";
 import { configurationOf, isConfiguration, mayBeData, pathsIn } from "./path-rules.js";
-import { withMentioned } from "./unit-needs.js";
+import { authority, withMentioned } from "./unit-needs.js";
 
 it.each<[string, readonly string[]]>([
   ['cert = "/etc/a.pem"; key=/etc/b.key', ["/etc/a.pem", "/etc/b.key"]],
@@ -55,6 +56,7 @@ it("follows what files and links mention, but not scripts, packages or missing f
   const found = await withMentioned(
     [`${root}/own`],
     async (paths) => paths.filter((one) => !one.includes("packaged")),
+    async () => true,
     (path) => path.startsWith(root),
   );
   expect(found).toEqual({
@@ -62,6 +64,32 @@ it("follows what files and links mention, but not scripts, packages or missing f
     others: ["/srv/shop"],
   });
 });
+
+it.runIf(process.getuid?.() === 0)(
+  "lets an account name only what it can write, and certificates that it can read",
+  async () => {
+    const root = fs.mkdtempSync(`${tmpdir()}/systole-needs-`);
+    onTestFinished(() => fs.rmSync(root, { recursive: true }));
+    fs.chmodSync(root, 0o755);
+    const modes = { "own.conf": 0o400, "shared.pem": 0o644, "private.key": 0o600, "jobs.conf": 0o644 };
+    const paths = Object.keys(modes).map((name) => `${root}/${name}`);
+    for (const [name, mode] of Object.entries(modes)) fs.writeFileSync(`${root}/${name}`, "", { mode });
+    fs.writeFileSync(`${root}/main`, paths.join("\n"));
+    const mayName = authority(new NodeProcesses(), new AbortController().signal);
+    const found = async (): Promise<readonly string[]> =>
+      (
+        await withMentioned(
+          [`${root}/main`],
+          async (all) => all,
+          mayName,
+          () => true,
+        )
+      ).files.slice(1);
+    expect(await found()).toEqual(paths);
+    for (const name of ["main", "own.conf"]) fs.chownSync(`${root}/${name}`, 65_534, 0);
+    expect(await found()).toEqual(paths.slice(0, 2));
+  },
+);
 
 const [STARTED, RELOADED] = [new Date(2020, 0, 1, 10).getTime(), new Date(2020, 0, 1, 11).getTime() + 250];
 const reload = (command: string, status = 0): string =>

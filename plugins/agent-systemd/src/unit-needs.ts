@@ -2,18 +2,31 @@
 import type { Stats } from "node:fs";
 import { lstat, readdir, readFile, readlink, realpath, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
-import type { ServiceNeeds } from "@systole/sdk";
-import type { SystemdUnits } from "@systole/sdk/node";
+import { type Processes, runAgentProgram, type ServiceNeeds } from "@systole/sdk";
+import { readRegularFile, type SystemdUnits, type Writer, writersOf } from "@systole/sdk/node";
 import type { Packages } from "./packages.js";
-import { configurationOf, isConfiguration, mayBeData, pathsIn, stemOf, wordsIn } from "./path-rules.js";
+import {
+  configurationOf,
+  isCertificate,
+  isConfiguration,
+  mayBeData,
+  pathsIn,
+  stemOf,
+  wordsIn,
+} from "./path-rules.js";
 
 /** Bounds of the search for mentioned paths, and for open files. */
 const MAX_READ = { files: 2000, bytes: 1_048_576, processes: 16, descriptors: 256 } as const;
+
+/** The number of the user and the group that own nothing. */
+const NOBODY = 65_534;
 
 const PROPERTIES = [
   "Id",
   "FragmentPath",
   "EnvironmentFiles",
+  "Environment",
+  "ExecStart",
   "ExecStartPre",
   "User",
   "ConfigurationDirectory",
@@ -40,26 +53,35 @@ export function unitFiles(unit: Pick<Unit, "Id" | "FragmentPath" | "EnvironmentF
 
 export async function needsOf(
   name: string,
-  { units, packages }: { readonly units: SystemdUnits; readonly packages: Packages },
+  {
+    units,
+    packages,
+    processes,
+  }: { readonly units: SystemdUnits; readonly packages: Packages; readonly processes: Processes },
   signal: AbortSignal,
 ): Promise<ServiceNeeds> {
   const names = [name, ...(await units.partsOf(name, signal)), ...servicesBehind(name)];
   const shown = await units.systemctl.show(names, PROPERTIES, signal);
   if (!shown.ok) throw new Error(shown.answer.reason);
   const [configuration, data] = [new Set<string>(), new Set<string>()];
+  const mayName = authority(processes, signal);
   for (const unit of shown.value.filter(({ FragmentPath }) => FragmentPath !== "")) {
     const own = basename(unit.Id, extname(unit.Id)).split("@")[0] ?? "";
     const from = await packages.ofUnit(unit.FragmentPath, signal);
     const { command, environment } = await units.invocationOf(unit.Id, signal);
     const given = pathsIn([...command.slice(1), ...Object.values(environment), unit.ExecStartPre].join("\n"));
+    const ofUnit = pathsIn([unit.Environment, unit.ExecStart, unit.ExecStartPre].join("\n"));
+    const named: string[] = [];
+    for (const path of given.filter(isConfiguration))
+      if (await mayName(ofUnit.includes(path) ? [] : pathsIn(unit.EnvironmentFiles), path)) named.push(path);
     const known = [
       ...unitFiles(unit),
       ...below("/etc", unit.ConfigurationDirectory),
       ...[own, `${own}.conf`, `default/${own}`, `sysconfig/${own}`].map((one) => `/etc/${one}`),
       ...(from === undefined ? [] : configurationOf(from, [own])),
-      ...given.filter(isConfiguration),
+      ...named,
     ];
-    const { files, others } = await withMentioned(known, (paths) => packages.unowned(paths, signal));
+    const { files, others } = await withMentioned(known, (paths) => packages.unowned(paths, signal), mayName);
     const words = from === undefined ? new Set([own]) : wordsIn([from.name, own, unit.User]);
     for (const path of files) configuration.add(path);
     for (const path of await dataOf(unit, words, [...given, ...others])) data.add(path);
@@ -73,6 +95,28 @@ function servicesBehind(name: string): readonly string[] {
   return stem === undefined ? [] : [`${stem}.service`, `${stem}@any.service`];
 }
 
+/** Whether `path` may be copied because the files `sources` name it. */
+type MayName = (sources: readonly string[], path: string) => Promise<boolean>;
+
+/** Root copies what is named. So an account that can change a source may name only what it can write, and certificates and keys that it can read. */
+export function authority(processes: Processes, signal: AbortSignal): MayName {
+  const outputOf = async (command: string, ...args: readonly string[]): Promise<string | undefined> => {
+    const run = await runAgentProgram(processes, { command, args }, signal);
+    return run.ran && run.result.exitCode === 0 ? run.result.stdout.trim() : undefined;
+  };
+  const mayUse = async ({ uid = NOBODY, gid = NOBODY }: Writer, path: string): Promise<boolean> => {
+    const groups = [gid, ...((await outputOf("id", "-G", String(uid)))?.split(" ") ?? [])];
+    const ids = [`--reuid=${uid}`, `--regid=${gid}`, `--groups=${groups.join()}`];
+    const test = ["test", "-O", path, "-o", isCertificate(path) ? "-r" : "-w", path];
+    return (await outputOf("setpriv", ...ids, "--", ...test)) !== undefined;
+  };
+  return async (sources, path) => {
+    for (const source of sources)
+      for (const writer of await writersOf(source)) if (!(await mayUse(writer, path))) return false;
+    return true;
+  };
+}
+
 /**
  * Adds the configuration that these files mention, and what that mentions. Files of packages, such as /etc/mime.types, are on every node already.
  * `others`: the mentioned paths that are no configuration.
@@ -80,17 +124,20 @@ function servicesBehind(name: string): readonly string[] {
 export async function withMentioned(
   known: readonly string[],
   unowned: (paths: readonly string[]) => Promise<readonly string[]>,
+  mayName: MayName,
   isWanted = isConfiguration,
 ): Promise<{ files: readonly string[]; others: readonly string[] }> {
   const [files, seen, read] = [[...known], new Set(known), new Set<string>()];
   for (let fresh = known; fresh.length > 0; files.push(...fresh)) {
     const found: string[] = [];
-    for (const path of await mentionedIn(fresh, read)) {
-      const isNew = !seen.has(path) && isWanted(path);
-      seen.add(path);
+    for (const [source, path] of await mentionedIn(fresh, read)) {
+      if (!isWanted(path)) seen.add(path);
       // A table may have a compiled form beside it, as /etc/aliases has.
-      for (const one of isNew ? [path, `${path}.db`] : [])
-        if (!read.has(one) && (await statOf(one)) !== undefined) found.push(one);
+      for (const one of seen.has(path) ? [] : [path, `${path}.db`])
+        if (!read.has(one) && (await statOf(one)) !== undefined && (await mayName([source], one))) {
+          seen.add(path);
+          found.push(one);
+        }
     }
     fresh = await unowned(found);
   }
@@ -98,17 +145,20 @@ export async function withMentioned(
 }
 
 /** A link mentions its target. Scripts are not read: they mention much that they only look for. */
-async function mentionedIn(paths: readonly string[], read: Set<string>): Promise<readonly string[]> {
-  const [queue, found] = [[...paths], [] as (readonly string[])[]];
+async function mentionedIn(
+  paths: readonly string[],
+  read: Set<string>,
+): Promise<readonly (readonly [source: string, path: string])[]> {
+  const [queue, found] = [[...paths], [] as (readonly [string, string])[][]];
   for (const path of queue) {
     if (read.has(path) || read.size === MAX_READ.files) continue;
     read.add(path);
     const info = await lstat(path).catch(nothing);
     if (info?.isDirectory() === true) queue.push(...(await namesIn(path)).map((name) => join(path, name)));
-    if (info?.isSymbolicLink() === true) found.push([await realpath(path).catch(() => path)]);
-    if (info?.isFile() !== true || info.size > MAX_READ.bytes) continue;
-    const text = await readFile(path, "utf8").catch(() => "");
-    if (!/^#!|\0|-----BEGIN /.test(text)) found.push(pathsIn(text));
+    if (info?.isSymbolicLink() === true) found.push([[path, await realpath(path).catch(() => path)]]);
+    if (info?.isFile() !== true) continue;
+    const text = (await readRegularFile(path, MAX_READ.bytes)) ?? "";
+    if (!/^#!|\0|-----BEGIN /.test(text)) found.push([...new Set(pathsIn(text))].map((one) => [path, one]));
   }
   return found.flat();
 }

@@ -1,10 +1,9 @@
 // Recognises certificates and keys: finds pairs that are half written, and decides what `systole diff` may show of a file.
 import { isUtf8 } from "node:buffer";
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { realpath, stat } from "node:fs/promises";
-import { buffer } from "node:stream/consumers";
+import { readRegularFile } from "@systole/core/files";
 import { orUndefined } from "../../kit/or-undefined.js";
-import { byPath, ifMissing, piecesOf, type Entry, type FileList } from "./file-list.js";
+import { byPath, trustedPath, type Entry, type FileList } from "./file-list.js";
 
 export const MAX_SHOWN_BYTES = 131_072;
 const MAX_CHAIN = 10;
@@ -39,9 +38,10 @@ export async function isWholePem(path: string): Promise<boolean> {
 }
 
 async function textOf(path: string): Promise<string | undefined> {
-  const info = await stat(path).catch(ifMissing);
-  if (info?.isFile() !== true || info.size > MAX_SHOWN_BYTES) return undefined;
-  return (await buffer(piecesOf(await realpath(path)))).toString();
+  return trustedPath(path).then(
+    (real) => readRegularFile(real, MAX_SHOWN_BYTES),
+    () => undefined,
+  );
 }
 
 function isPair(certificate: string, key: string): boolean {

@@ -1,7 +1,7 @@
 // Lists the files below the paths of a rule with their digests, owners and modes, and checks such a list that comes from another node.
 import { createHash } from "node:crypto";
 import { constants, type Stats } from "node:fs";
-import { lstat, open, readdir, readFile, readlink, realpath, stat, type FileHandle } from "node:fs/promises";
+import { lstat, mkdir, open, readdir, readFile, readlink, type FileHandle } from "node:fs/promises";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { SystoleError } from "@systole/core/ports";
 import { matchesSegment } from "@systole/sdk";
@@ -17,6 +17,8 @@ export const MAX_FILE_BYTES = 16 * 1024 * 1024;
 const MAX_TOTAL_BYTES = 64 * 1024 * 1024;
 /** A file that changed this recently may change again without getting another time stamp, so its digest is not remembered. */
 const STAMP_PRECISION_MS = 2000;
+/** As in Linux. */
+const MAX_LINKS = 40;
 const SMALLER = "name fewer files, or add large ones to `exclude` and copy them with rsync";
 
 /** Begins the names of files that are about to be put in place. */
@@ -122,32 +124,92 @@ function checkSize(path: string, bytes: number, totalBytes: number): void {
 }
 
 /**
- * Calls `use` with a name for `path` that leads through its open directory. A user who may write below the scope, such as that of a web server,
+ * Resolves the links in a path, which need not exist. A link of another account counts only if that account owns its target, and is refused otherwise.
+ * So no account can lead the daemon to the files of others.
+ */
+export async function trustedPath(path: string, budget = { links: MAX_LINKS }): Promise<string> {
+  if (path === dirname(path)) return path;
+  const name = join(await trustedPath(dirname(path), budget), basename(path));
+  const link = await lstat(name).catch(ifMissing);
+  if (link?.isSymbolicLink() !== true) return name;
+  if ((budget.links -= 1) < 0)
+    throw refusal(`${name} leads through more than ${MAX_LINKS} links; remove the circle`);
+  const target = await trustedPath(resolve(dirname(name), await targetOf(name, link)), budget);
+  // In a user namespace, root's files have another number.
+  const trusted = [process.getuid?.(), (await lstat("/")).uid, (await lstat(target).catch(ifMissing))?.uid];
+  if (trusted.includes(link.uid)) return target;
+  throw refusal(
+    `the link ${name} is not followed, because its owner does not own ${target}; if it is right, run \`chown -h root ${name}\``,
+  );
+}
+
+/** For an entry that is not the one whose owner was looked at. */
+export function replaced(path: string): SystoleError {
+  return refusal(`${path} was replaced while it was in use; try again`);
+}
+
+async function targetOf(path: string, link: Stats): Promise<string> {
+  const [target, now] = [await readlink(path), await lstat(path)];
+  if (now.ino !== link.ino || now.ctimeMs !== link.ctimeMs) throw replaced(path);
+  return target;
+}
+
+/** Makes the directories above one of the paths of a scope. */
+export async function makeParents(path: string): Promise<void> {
+  const above = await trustedPath(dirname(path));
+  if ((await lstat(above).catch(ifMissing)) !== undefined) return;
+  await makeParents(above);
+  await inDirectory(above, { paths: [above] }, (pinned) => mkdir(pinned, { recursive: true }));
+}
+
+/**
+ * Calls `use` with a name for `path` that leads through its open directory. A user who may write in or above the scope, such as that of a web server,
  * thus cannot redirect the daemon to other files by replacing a directory with a link.
  */
 export async function inDirectory<Result>(
   path: string,
-  { paths }: Scope,
+  { paths }: Pick<Scope, "paths">,
   use: (pinned: string, directory: FileHandle) => Promise<Result>,
 ): Promise<Result> {
   const above = dirname(paths.find((root) => isWithin(path, root)) ?? path);
-  const directory = await open(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY);
+  const expected = join(await trustedPath(above), relative(above, dirname(path)));
+  const directory = await open(expected, constants.O_RDONLY | constants.O_DIRECTORY);
+  return through(directory, dirname(path), async (pinned) => {
+    if ((await readlink(pinned)) !== expected)
+      throw refusal(`${dirname(path)} was replaced by a link during the copy; try again`);
+    return use(join(pinned, basename(path)), directory);
+  });
+}
+
+/** Calls `use` with a name for the open directory, and closes that. Errors name it by its `path`. */
+async function through<Result>(
+  directory: FileHandle,
+  path: string,
+  use: (pinned: string) => Promise<Result>,
+): Promise<Result> {
   const pinned = `/proc/self/fd/${directory.fd}`;
   try {
-    if ((await readlink(pinned)) !== join(await realpath(above), relative(above, dirname(path))))
-      throw refusal(`${dirname(path)} was replaced by a link during the copy; try again`);
-    return await use(join(pinned, basename(path)), directory);
+    return await use(pinned);
   } catch (error) {
-    if (error instanceof Error) error.message = error.message.replaceAll(pinned, dirname(path));
+    if (error instanceof Error) error.message = error.message.replaceAll(pinned, () => path);
     throw error;
   } finally {
     await directory.close();
   }
 }
 
-/** Reads a file in small pieces, so that the daemon is never busy for long. Follows no link, and does not wait for a pipe. */
-export async function* piecesOf(path: string): AsyncGenerator<Buffer> {
+/** `seen`: what the entry was. Its content must not get the owner and mode of another that was moved into its place. */
+async function openSeen(path: string, seen: Stats | undefined): Promise<FileHandle> {
   const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  const now = seen && (await file.stat());
+  if (now?.uid === seen?.uid && now?.gid === seen?.gid && now?.mode === seen?.mode) return file;
+  await file.close();
+  throw replaced(path);
+}
+
+/** Reads a file in small pieces, so that the daemon is never busy for long. Follows no link, and does not wait for a pipe. */
+export async function* piecesOf(path: string, seen?: Stats): AsyncGenerator<Buffer> {
+  const file = await openSeen(path, seen);
   yield* file.createReadStream({ end: MAX_FILE_BYTES }) as AsyncIterable<Buffer>;
 }
 
@@ -197,22 +259,26 @@ export class Scanner {
     const accounts = await Accounts.read();
     const list: Entry[] = [];
     let totalBytes = 0;
-    const visit = async (path: string): Promise<void> => {
+    const visit = async (path: string, pinned: string): Promise<void> => {
       signal.throwIfAborted();
-      const info = await lstat(path);
+      const info = await lstat(pinned);
       if (!info.isFile() && !info.isDirectory() && !info.isSymbolicLink()) return;
       if (list.length === MAX_ENTRIES)
         throw refusal(`there are more than ${MAX_ENTRIES} files and directories; ${SMALLER}`);
       if (info.isFile()) checkSize(path, info.size, (totalBytes += info.size));
-      list.push(await this.entryOf(path, info, scope, accounts));
-      for (const name of info.isDirectory() ? (await readdir(path)).toSorted() : []) {
-        const inner = join(path, name);
-        if (isExcluded(inner, scope)) continue;
-        if (name.includes("\uFFFD")) throw refusal(`the name of ${inner} is not UTF-8; rename the file`);
-        await visit(inner).catch(ifMissing);
-      }
+      list.push(await this.entryOf(path, pinned, info, scope, accounts));
+      if (!info.isDirectory()) return;
+      await through(await openSeen(pinned, info), path, async (directory) => {
+        for (const name of (await readdir(directory)).toSorted()) {
+          const inner = join(path, name);
+          if (isExcluded(inner, scope)) continue;
+          if (name.includes("\uFFFD")) throw refusal(`the name of ${inner} is not UTF-8; rename the file`);
+          await visit(inner, join(directory, name)).catch(ifMissing);
+        }
+      });
     };
-    for (const path of scope.paths) await visit(path).catch(ifMissing);
+    for (const path of scope.paths)
+      await inDirectory(path, scope, (pinned) => visit(path, pinned)).catch(ifMissing);
     return list;
   }
 
@@ -221,43 +287,47 @@ export class Scanner {
     const list: Entry[] = [];
     for (const path of paths) {
       if (list.length > MAX_ENTRIES) break;
-      if ((await stat(path).catch(ifMissing)) === undefined) continue;
-      const real = await realpath(path);
+      const real = await trustedPath(path).catch(() => undefined);
+      if (real === undefined) continue;
       for (const entry of await this.scan({ paths: [real], exclude: [] }, signal))
         list.push({ ...entry, path: join(path, relative(real, entry.path)) });
     }
     return list;
   }
 
-  private async entryOf(path: string, info: Stats, scope: Scope, accounts: Accounts): Promise<Entry> {
+  private async entryOf(
+    path: string,
+    pinned: string,
+    info: Stats,
+    scope: Scope,
+    accounts: Accounts,
+  ): Promise<Entry> {
     const common = { path, owner: accounts.ownerOf(info), bytes: 0, modifiedMs: Math.floor(info.mtimeMs) };
     if (info.isDirectory()) return { ...common, kind: "directory", content: "", mode: info.mode & 0o7777 };
     if (info.isSymbolicLink()) {
-      const content = await readlink(path);
+      const content = await targetOf(pinned, info);
       const target = resolve(dirname(path), content);
       if (scope.paths.includes(path) && !isInScope(target, scope))
         throw refusal(`${path} is only a link to ${target}; add ${target} to \`paths\``);
       return { ...common, kind: "link", content, mode: 0o777 };
     }
-    const { digest, isDatabase } = await this.contentOf(path, info, scope);
+    const { digest, isDatabase } = await this.contentOf(path, pinned, info);
     if (isDatabase)
       throw refusal(`${path} belongs to a database, and ${DATABASE_ADVICE}, and add it to \`exclude\``);
     return { ...common, kind: "file", content: digest, mode: info.mode & 0o777, bytes: info.size };
   }
 
-  private async contentOf(path: string, info: Stats, scope: Scope): Promise<Content> {
+  private async contentOf(path: string, pinned: string, info: Stats): Promise<Content> {
     const stamp = `${info.ino} ${info.size} ${info.mtimeMs} ${info.ctimeMs}`;
     const known = this.contents.get(path);
     if (known?.stamp === stamp) return known;
     const isAtRest = Math.abs(Date.now() - info.ctimeMs) > STAMP_PRECISION_MS;
     const hash = createHash("sha256");
     let header = "";
-    await inDirectory(path, scope, async (pinned) => {
-      for await (const piece of piecesOf(pinned)) {
-        header ||= piece.toString("latin1", 0, 16);
-        hash.update(piece);
-      }
-    });
+    for await (const piece of piecesOf(pinned, info)) {
+      header ||= piece.toString("latin1", 0, 16);
+      hash.update(piece);
+    }
     const isDatabase = DATABASE_NAME.test(basename(path)) || DATABASE_HEADER.test(header);
     const content = { stamp, digest: hash.digest("hex"), isDatabase };
     if (this.contents.size > 2 * MAX_ENTRIES) this.contents.clear();

@@ -1,11 +1,11 @@
 // Asks the agents what their services keep on disk, and decides which of it may be copied to other nodes and which stays behind.
-import { readdir, realpath, statfs } from "node:fs/promises";
+import { readdir, realpath, stat, statfs } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type ClusterModel, specOf } from "@systole/core";
 import { type ResourceAgent, type ResourceSpec, type ServiceNeeds, timeLimit } from "@systole/core/ports";
 import { DISK, typeOf } from "../../node/config/resource-risks.js";
 import { type Found, newFinding } from "../../node/problems/problems.js";
-import { Scanner } from "./file-list.js";
+import { Scanner, trustedPath } from "./file-list.js";
 import type { AgentOf } from "./service-test.js";
 import { isWithin, overlaps } from "./settings.js";
 
@@ -97,7 +97,8 @@ export async function copyable(
   const queue = new Set(outermost(widened.filter((path) => !SHARED.test(path))));
   for (const path of queue) {
     signal.throwIfAborted();
-    const real = await realpath(path).catch(() => undefined);
+    if ((await stat(path).catch(() => undefined)) === undefined) continue;
+    const real = await trustedPath(path).catch(() => void left.push(path));
     if (real === undefined) continue;
     const roots = outermost([path, real]);
     // A link to a file of a package leads to the same on every node.
@@ -162,7 +163,7 @@ export function needsSentences(all: readonly Needs[], copied: readonly string[])
         `No configuration of ${resource} was found. If it has one, name it under \`sync\` (docs/sync.md).`,
       own !== "" && `All nodes get these files of ${resource}, and each later change: ${own}.`,
       left.length > 0 &&
-        `Not copied, because they belong to one machine, are too large or hold data: ${left.join(", ")}.`,
+        `Not copied, because they belong to one machine, are too large, hold data or lie behind the link of another account: ${left.join(", ")}.`,
     ].filter((sentence) => sentence !== false);
   });
   const behind = dataFindings(all);

@@ -1,6 +1,6 @@
 // Lets a service test and load its files. New files are tested under their real paths before they are in place: a process with a mount namespace of
 // its own covers the directories with overlays, puts the files there, and runs the test.
-import { lstat, mkdir, readFile, realpath } from "node:fs/promises";
+import { chmod, chown, lstat, mkdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { secretsIn, specOf, type ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
@@ -9,7 +9,7 @@ import { type Processes, type ResourceSpec, type ResourceAgent, waitFor } from "
 import { hidingSecrets, timeLimit } from "@systole/sdk";
 import { runSystole } from "../../kit/run-systole.js";
 import { isWholePem } from "./certificates.js";
-import { byPath, type FileList } from "./file-list.js";
+import { byPath, type FileList, makeParents, trustedPath } from "./file-list.js";
 import { placeFiles, type Replacement } from "./place-files.js";
 import { type SyncRule, isWithin } from "./settings.js";
 
@@ -184,8 +184,8 @@ async function cover(
   const directories = new Set<string>();
   for (const path of scope.paths) {
     const staysDirectory = lists.every((list) => list.get(path)?.kind === "directory");
-    await mkdir(dirname(path), { recursive: true });
-    directories.add(await realpath(staysDirectory ? path : dirname(path)));
+    await makeParents(path);
+    directories.add(await trustedPath(staysDirectory ? path : dirname(path)));
   }
   const outermost = [...directories].filter(
     (one, _, all) => !all.some((other) => other !== one && isWithin(one, other)),
@@ -203,6 +203,12 @@ async function cover(
     if (failure !== undefined) break;
     const [upper, work] = [join(scratch, `upper${index}`), join(scratch, `work${index}`)];
     await Promise.all([mkdir(upper), mkdir(work)]);
+    // The overlay shows the owner and mode of `upper`. A user namespace may lack that owner.
+    const { uid, gid, mode } = await lstat(directory);
+    await chown(upper, uid, gid).then(
+      () => chmod(upper, mode),
+      () => undefined,
+    );
     const options = `lowerdir=${directory},upperdir=${upper},workdir=${work}`;
     failure = await mount("-t", "overlay", "-o", options, "overlay", directory);
   }

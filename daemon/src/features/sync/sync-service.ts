@@ -1,6 +1,5 @@
 // The service `sync` of the daemon, and the task that watches the files of groups with `copy: auto`.
 import { existsSync } from "node:fs";
-import { realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { mayRun } from "@systole/core";
@@ -23,6 +22,7 @@ import {
   isExcluded,
   isInScope,
   piecesOf,
+  trustedPath,
   refusal,
   Scanner,
   type FileList,
@@ -250,7 +250,7 @@ class SyncTask implements DaemonTask {
     const others = new Set<string>();
     for (const server of isSyncedOnly ? [] : service.servers)
       for (const path of await this.filesOf(server, service, signal)) {
-        const read = isInScope(path, service) ? await realpath(path).catch(() => path) : path;
+        const read = isInScope(path, service) ? await trustedPath(path).catch(() => path) : path;
         if (!service.paths.some((root) => isWithin(read, root))) others.add(read);
       }
     return [
@@ -284,7 +284,7 @@ class SyncTask implements DaemonTask {
       if (entry?.kind !== "file") return { withheld: "it is not a file of the group" };
       if (entry.bytes > MAX_SHOWN_BYTES)
         return { withheld: `it is larger than ${MAX_SHOWN_BYTES / 1024} KiB` };
-      const content = await buffer(piecesOf(await realpath(path)));
+      const content = await buffer(piecesOf(await trustedPath(path)));
       return digestOf(content) === entry.content
         ? shownOf(entry, content)
         : { withheld: "it has just changed" };
