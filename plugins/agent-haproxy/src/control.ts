@@ -1,6 +1,6 @@
 // Tests, starts, reloads, renews and ends one HAProxy. The agent decides when. Each step returns its failure, or undefined.
 import { once } from "node:events";
-import { mkdir, readFile } from "node:fs/promises";
+import { constants, mkdir, open, readFile } from "node:fs/promises";
 import { connect, type Socket } from "node:net";
 import {
   type Clock,
@@ -14,6 +14,7 @@ import {
 import {
   isAlive,
   type RunningProcess,
+  readNote,
   removeNote,
   replaceFile,
   samePath,
@@ -40,6 +41,8 @@ const KILLED_WITHIN_MS = 2000;
 const BUSY_FOR_MS = 1000;
 const MAX_REASON_CHARACTERS = 1000;
 const MAX_ANSWER_CHARACTERS = 4_194_304;
+/** Names a file without opening it. */
+const O_PATH = 0o10000000;
 const NEVER = new AbortController().signal;
 
 const ABORTED: FailedOperation = {
@@ -72,7 +75,7 @@ export class Control {
   /** Runs `haproxy -c`, which needs none of the addresses in the configuration. */
   async test(proxy: Proxy, signal: AbortSignal): Outcome {
     if (proxy.problems.length > 0) return { ok: false, kind: "not-here", reason: proxy.problems.join("; ") };
-    const refusal = await this.run(proxy, ["-c", ...proxy.options], signal);
+    const refusal = await this.run(proxy, [...proxy.asUser, proxy.binary, "-c", ...proxy.options], signal);
     return refusal?.kind === "error" ? { ...refusal, kind: "not-here" } : refusal;
   }
 
@@ -198,9 +201,14 @@ export class Control {
       () => ["-f", addition],
       () => [],
     );
-    return this.run(proxy, ["-W", "-D", ...options, ...own, "-p", pidFile, ...further], signal, {
-      scope: "haproxy",
-    });
+    return this.run(
+      proxy,
+      [proxy.binary, "-W", "-D", ...options, ...own, "-p", pidFile, ...further],
+      signal,
+      {
+        scope: "haproxy",
+      },
+    );
   }
 
   private async newWorker(proxy: Proxy, before: Running | undefined, signal: AbortSignal): Outcome {
@@ -216,16 +224,12 @@ export class Control {
   }
 
   private async run(
-    { binary, environment }: Proxy,
-    args: readonly string[],
+    { environment }: Proxy,
+    [command = "", ...args]: readonly string[],
     signal: AbortSignal,
     scope: { readonly scope?: string } = {},
   ): Outcome {
-    const run = await runAgentProgram(
-      this.processes,
-      { command: binary, args, env: environment, ...scope },
-      signal,
-    );
+    const run = await runAgentProgram(this.processes, { command, args, env: environment, ...scope }, signal);
     if (!run.ran) return run.answer;
     if (run.result.exitCode === 0) return undefined;
     const lines = `${run.result.stderr}\n${run.result.stdout}`.trim().split("\n");
@@ -261,19 +265,26 @@ function send(target: RunningProcess, signal: NodeJS.Signals): void {
 
 /** A pid file that names a running process stays, because it belongs to another HAProxy. */
 async function removeFiles(proxy: Proxy): Promise<void> {
-  const pid = await readFile(proxy.pidFile, "utf8").catch(() => "");
+  const pid = await readNote(proxy.pidFile);
   const command = await readFile(`/proc/${Number(pid)}/cmdline`, "utf8").catch(() => "");
   const own = (["cfg", "sock"] as const).map((kind) => ownPath(proxy, kind));
   const isStale = /^\d+\s*$/.test(pid) && !command.includes("haproxy");
   for (const path of isStale ? [proxy.pidFile, ...own] : own) await removeNote(path);
 }
 
+/** Follows no link, because the directory of the socket may belong to HAProxy's account, as /run/haproxy does. */
 async function connected(path: string, signal: AbortSignal): Promise<Socket> {
-  // With a signal that is already aborted, Node.js reports an error and connects all the same.
-  signal.throwIfAborted();
-  const socket = connect({ path, signal }).on("error", () => undefined);
-  await once(socket, "connect");
-  return socket;
+  const file = await open(path, O_PATH | constants.O_NOFOLLOW);
+  try {
+    if (!(await file.stat()).isSocket()) throw new Error(`${path} is not a socket; restart HAProxy`);
+    // With a signal that is already aborted, Node.js reports an error and connects all the same.
+    signal.throwIfAborted();
+    const socket = connect({ path: `/proc/self/fd/${file.fd}`, signal }).on("error", () => undefined);
+    await once(socket, "connect");
+    return socket;
+  } finally {
+    await file.close();
+  }
 }
 
 async function frontendsAt(path: string, signal: AbortSignal): Promise<readonly string[]> {

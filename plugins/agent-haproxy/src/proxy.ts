@@ -2,10 +2,16 @@
 // stands for the unit.
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { AgentParameter, ResourceSpec } from "@systole/sdk";
-import { type ProxySetup, samePath, type UnitInvocation } from "@systole/sdk/node";
+import {
+  type ProxySetup,
+  readRegularFile,
+  samePath,
+  type UnitInvocation,
+  writersOf,
+} from "@systole/sdk/node";
 
 export const DEFAULTS_FILE = "/etc/default/haproxy";
 const CONFIG_FILE = "/etc/haproxy/haproxy.cfg";
@@ -30,7 +36,11 @@ export interface Proxy extends ProxySetup {
   /** All `-f`, and the operator's other options. */
   readonly options: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
+  /** The words before a test, which runs Lua scripts and so must not have more rights than the unit. */
+  readonly asUser: readonly string[];
   readonly pidFile: string;
+  /** The beginning of the paths of the agent's addition to the configuration, and of its command socket. */
+  readonly ownStem: string;
   /** The words of each line of the configuration. */
   readonly lines: readonly (readonly string[])[];
   /** The configuration, and the certificates, maps, lists, scripts and pages that it names. */
@@ -65,8 +75,14 @@ export async function proxyOf(
     config: options[1] ?? config,
     options,
     environment: isUsual ? usual.environment : {},
+    asUser: (isUsual && usual.isOfUnit && unit.asUser) || [],
     pidFile,
-    notePath: ownPath({ pidFile }, "state"),
+    // The master reads the addition as root, so no other account must be able to replace it.
+    ownStem:
+      (await writersOf(dirname(pidFile))).length === 0
+        ? pidFile
+        : `/run/haproxy-${sha256(pidFile).slice(0, 8)}`,
+    notePath: `${pidFile}.systole.state`,
     directories: [pidFile, ...statsSockets({ lines })].map((path) => dirname(path)),
     lines,
     files: [...new Set([...sources, ...(await filesAt(namedPaths(lines), /^[^.]/))])],
@@ -103,9 +119,8 @@ function usualBy(environment: Proxy["environment"]): Usual {
   return { isOfUnit: false, config, extra: wordsOf(extra), environment, pidFile };
 }
 
-/** The agent's files: its note, its addition to the configuration, and its command socket. */
-export function ownPath({ pidFile }: Pick<Proxy, "pidFile">, kind: "state" | "cfg" | "sock"): string {
-  return `${pidFile}.systole.${kind}`;
+export function ownPath({ ownStem }: Proxy, kind: "cfg" | "sock"): string {
+  return `${ownStem}.systole.${kind}`;
 }
 
 /** The paths of the command sockets in the configuration. `admin`: only those that accept every command. */
@@ -183,8 +198,7 @@ async function filesAt(paths: readonly string[], names: RegExp): Promise<readonl
 
 /** Empty for a file that is missing, too large, or no regular file. */
 async function textOf(path: string): Promise<string> {
-  const file = await stat(path).catch(() => undefined);
-  return file?.isFile() === true && file.size <= MAX_FILE_BYTES ? readFile(path, "utf8").catch(() => "") : "";
+  return (await readRegularFile(path, MAX_FILE_BYTES)) ?? "";
 }
 
 function installedBinary(): string {

@@ -1,9 +1,10 @@
 // Reads the pid file, the listening sockets and the names of all files from nginx's configuration. `nginx -T` is not used, because it opens the
 // sockets for a moment and fails if one of their addresses is missing, as on a standby node. Status and stop must work there, and also after an edit
 // that broke the configuration.
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { matchesSegment } from "@systole/sdk";
+import { readRegularFile } from "@systole/sdk/node";
 import { type Listen, parseListen } from "./listen.js";
 import type { NginxBuild } from "./locate-nginx.js";
 import { type Directive, parseDirectives } from "./nginx-syntax.js";
@@ -119,9 +120,7 @@ async function contentOf(file: string, reading: Reading): Promise<string> {
   reading.filesLeft -= 1;
   const cached = reading.texts.get(file);
   if (cached !== undefined) return cached;
-  const info = await stat(file).catch(() => undefined);
-  const isReadable = info !== undefined && info.isFile() && info.size <= MAX_FILE_BYTES;
-  const text = isReadable ? await readFile(file, "utf8").catch(() => "") : "";
+  const text = (await readRegularFile(file, MAX_FILE_BYTES)) ?? "";
   reading.texts.set(file, text);
   return text;
 }

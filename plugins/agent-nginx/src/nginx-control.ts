@@ -10,7 +10,7 @@ import {
   pause,
   timeLimit,
 } from "@systole/sdk";
-import { samePath, type SystemdUnits } from "@systole/sdk/node";
+import { samePath, type SystemdUnits, type UnitInvocation } from "@systole/sdk/node";
 import type { NginxConfiguration } from "./configuration.js";
 import { listenText, isOnThisNode, type Listen } from "./listen.js";
 import {
@@ -30,6 +30,7 @@ import {
   foreignSocketProblem,
   masterByPidFile,
   notHere,
+  pidFileText,
   pidsOf,
   rootsOf,
   type Site,
@@ -72,11 +73,19 @@ export class SiteControl {
   }
 
   /** The unit of nginx's package, if it runs this binary with this configuration. */
-  async unitOf({ build, configuration }: Site, signal: AbortSignal): Promise<string | undefined> {
-    const [binary, ...args] = await this.#units.commandOf(UNIT, signal);
+  async unitOf(site: Site, signal: AbortSignal): Promise<string | undefined> {
+    return (await this.#invocationOf(site, signal)) && UNIT;
+  }
+
+  async #invocationOf(
+    { build, configuration }: Site,
+    signal: AbortSignal,
+  ): Promise<UnitInvocation | undefined> {
+    const invocation = await this.#units.invocationOf(UNIT, signal);
+    const [binary, ...args] = invocation.command;
     if (binary === undefined || !samePath(binary, build.binary)) return undefined;
     const file = args.find((_, index) => args[index - 1] === "-c") ?? build.configFile;
-    return samePath(resolve(build.prefix, file), configuration.file) ? UNIT : undefined;
+    return samePath(resolve(build.prefix, file), configuration.file) ? invocation : undefined;
   }
 
   /** Tests the configuration, ends the remains of an earlier nginx and starts a new one. Returns undefined when it accepts connections. */
@@ -166,11 +175,12 @@ export class SiteControl {
   }
 
   /** Tests the configuration with `nginx -t`. This comes first, so that a refused configuration changes nothing. */
-  async #test({ build, configuration }: Site, signal: AbortSignal): Outcome {
-    const test = await this.#processes.run(
-      { command: build.binary, args: ["-t", "-q", "-c", configuration.file], timeoutMs: TEST_TIMEOUT_MS },
-      signal,
-    );
+  async #test(site: Site, signal: AbortSignal): Outcome {
+    const { build, configuration } = site;
+    // The test loads modules and opens logs, so it must not have more rights than the service.
+    const { asUser = [] } = (await this.#invocationOf(site, signal)) ?? {};
+    const [command = "", ...args] = [...asUser, build.binary, "-t", "-q", "-c", configuration.file];
+    const test = await this.#processes.run({ command, args, timeoutMs: TEST_TIMEOUT_MS }, signal);
     if (test.timedOut) return timeout(`${build.binary} -t was ended before it answered`);
     return test.exitCode === 0 ? undefined : notHere(outputOf(test));
   }
@@ -378,11 +388,11 @@ function distinct(processes: readonly NginxProcess[]): readonly NginxProcess[] {
  * Removes the pid file of a killed nginx. Call this only when no process of the configuration is left. A file that does not look like a pid file is
  * kept. So is one that names any nginx, because several configurations may share the path.
  */
-async function removePidFile({ pidFile }: NginxConfiguration): Promise<void> {
-  const text = await readFile(pidFile, "utf8").catch(() => undefined);
+async function removePidFile(configuration: NginxConfiguration): Promise<void> {
+  const text = await pidFileText(configuration);
   if (text === undefined || !/^\d{0,10}\s*$/.test(text)) return;
   const line = await readFile(`/proc/${text.trim()}/cmdline`, "utf8").catch(() => "");
-  if (text.trim() === "" || !line.startsWith("nginx: ")) await rm(pidFile, { force: true });
+  if (text.trim() === "" || !line.startsWith("nginx: ")) await rm(configuration.pidFile, { force: true });
 }
 
 /** Removes unix sockets that no process has open any more. nginx refuses to start while such a file exists. */

@@ -1,8 +1,7 @@
 // Determines the state of one nginx on this node: its master, workers whose master is dead, and other programs on its sockets. Also puts the reasons
 // for failures into sentences.
-import { readFile } from "node:fs/promises";
 import type { FailedOperation, ProcessResult } from "@systole/sdk";
-import type { ProxyState } from "@systole/sdk/node";
+import { type ProxyState, readRegularFile } from "@systole/sdk/node";
 import type { NginxConfiguration } from "./configuration.js";
 import {
   blocks,
@@ -20,6 +19,8 @@ import {
   socketInodesOf,
 } from "./listening-processes.js";
 import type { NginxBuild } from "./locate-nginx.js";
+
+const MAX_PID_FILE_BYTES = 4096;
 
 /** A binary and a configuration. Together they determine which processes and sockets belong to the resource. */
 export interface Site {
@@ -63,9 +64,13 @@ export async function rootsOf(site: Site): Promise<readonly NginxProcess[]> {
   return (await survey(site)).orphans;
 }
 
+export function pidFileText({ pidFile }: NginxConfiguration): Promise<string | undefined> {
+  return readRegularFile(pidFile, MAX_PID_FILE_BYTES);
+}
+
 /** Returns the master that the pid file names, unless its pid now belongs to another process. */
 export async function masterByPidFile({ build, configuration }: Site): Promise<NginxProcess | undefined> {
-  const text = await readFile(configuration.pidFile, "utf8").catch(() => "");
+  const text = (await pidFileText(configuration)) ?? "";
   const pid = /^\s*(\d{1,10})\s*$/.exec(text)?.[1];
   const process = pid === undefined ? undefined : nginxProcess(Number(pid));
   if (process === undefined || !runsConfiguration(process, configuration.file, build)) return undefined;
