@@ -1,5 +1,6 @@
 // A child process that has become an account, and does its file work and sends its signals. The kernel thus allows only what the account may do itself.
 import { type ChildProcess, spawn } from "node:child_process";
+import { getPriority } from "node:os";
 
 /** Ends an unused child, so that the account can be deleted after its database. */
 const IDLE_MS = 60_000;
@@ -19,10 +20,15 @@ export interface Identity {
 /** The child changes its user itself, because the account may be unable to execute this Node.js. It offers `calls`, and those of node:fs/promises. */
 const PROGRAM = `
 const { constants: { O_NONBLOCK, O_RDONLY, O_WRONLY }, promises: fs } = require("node:fs");
-const { user, uid, gid } = JSON.parse(process.argv[1]);
+const { user, uid, gid, nice } = JSON.parse(process.argv[1]);
 // Otherwise the account could open a debugger with this signal.
 process.on("SIGUSR1", () => {});
 process.title = "systole files";
+// A failover waits for these calls, so they get the priority of the daemon, also among sessions.
+try {
+  require("node:os").setPriority(nice);
+  require("node:fs").writeFileSync("/proc/self/autogroup", String(nice));
+} catch {}
 if (process.getuid() === 0 && uid !== 0) {
   process.initgroups(user, gid);
   process.setgid(gid);
@@ -126,7 +132,8 @@ export class AccountProcess {
   }
 
   private start(): Child {
-    const child = spawn(process.execPath, [...FLAGS, "--eval", PROGRAM, JSON.stringify(this.identity)], {
+    const start = JSON.stringify({ ...this.identity, nice: getPriority() });
+    const child = spawn(process.execPath, [...FLAGS, "--eval", PROGRAM, start], {
       cwd: "/",
       env: { UV_THREADPOOL_SIZE: String(THREADS) },
       stdio: ["ignore", "ignore", "ignore", "ipc"],
