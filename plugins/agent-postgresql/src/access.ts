@@ -17,8 +17,8 @@ const SETTINGS = Object.keys(LINES) as readonly Setting[];
 
 const [BEGIN, END] = ["# Systole needs these lines for replication.\n", "# End of Systole's lines.\n"];
 const COPY_OF = "# Systole overwrites this copy. Edit ";
-/** The beginning of a relative name of another file. */
-const RELATIVE = /(?<=^[ \t]*include\w*[ \t]+|(?:^|[\s,=])@)(?=[^\s/"]|"[^/])/gm;
+/** What comes before a relative name of another file. */
+const RELATIVE = /(?:^[ \t]*include\w*[ \t]+|(?<![^\s,=])@)(?=[^\s/"]|"[^/])/gm;
 
 const copyOf = ({ work }: Paths, setting: Setting): string => join(work, `${setting}.conf`);
 
@@ -94,7 +94,7 @@ async function edit({ account }: Installation, path: string, lines: readonly str
 async function writeCopy({ account, paths }: Installation, setting: Setting, path: string): Promise<boolean> {
   const read = account.bytes(path).then(String);
   const text = (await (setting === "hba_file" ? read : read.catch(ifRefused))) ?? "";
-  const moved = text.replaceAll(RELATIVE, () => `"${dirname(path)}/"`);
+  const moved = text.replaceAll(RELATIVE, (before) => `${before}"${dirname(path)}/"`);
   return account.write(copyOf(paths, setting), `${COPY_OF}${path}\n${withLines(moved, LINES[setting])}`);
 }
 

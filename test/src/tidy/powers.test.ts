@@ -40,6 +40,7 @@ describe("the published code", () => {
       "daemon/src/node/host/log.ts",
       "daemon/src/node/host/systemd.ts",
       "daemon/src/node/plugins/hosting/host-process.ts",
+      "plugins/agent-postgresql/src/account-process.ts",
       "plugins/fence-agents/src/agents-config.ts",
       "plugins/fence-sbd/src/direct-io.ts",
       "plugins/fence-stonith/src/stonith-config.ts",
