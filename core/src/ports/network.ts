@@ -174,6 +174,16 @@ export interface NetworkSockets {
    */
   listConnections?(address: string): Promise<readonly string[]>;
   /**
+   * Removes this host's sockets and entries of connection tracking that have the ports of `connections`, which another host has listed, and are closed
+   * or have received nothing in the `heldMs` since this host took the address. They would keep a tickle from working. Absent on platforms without support.
+   */
+  forgetStale?(
+    place: AddressPlace,
+    connections: readonly string[],
+    heldMs: number,
+    signal: AbortSignal,
+  ): Promise<void>;
+  /**
    * Sends a "tickle" ACK on connections that another host has listed. The peer answers it, and gets a reset if the connection is unknown where its
    * answer arrives. Each `round` from 0 to 3 passes other stateful firewalls. Paced. Throws `ADDRESS_FAILED`. Absent on platforms without support.
    */

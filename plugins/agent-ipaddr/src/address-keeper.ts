@@ -26,6 +26,7 @@ export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper"
 
 interface Kept extends Leased {
   readonly contested: ContestedAddress;
+  readonly takenAtMs: number;
   lossesMs: readonly number[];
   /** Its removal was reported, and has not been dealt with. */
   isMissing: boolean;
@@ -104,6 +105,7 @@ export class AddressKeeper implements Startable {
       spec: withLease(place, lease?.lifetimeMs),
       renewedMs: this.#init.clock.nowMs(),
       change: undefined,
+      takenAtMs: this.#init.clock.nowMs(),
       lossesMs: [],
       isMissing: false,
       isYielding: false,
@@ -177,10 +179,10 @@ export class AddressKeeper implements Startable {
     return this.#kept.get(address)?.spec;
   }
 
-  /** Whether this node answers for the address, and has heard no other host do so. */
-  isSoleOwner(address: string): boolean {
+  /** Since when this node answers for the address. Undefined: it does not, or has heard another host do so. */
+  soleOwnerSinceMs(address: string): number | undefined {
     const kept = this.#kept.get(address);
-    return kept !== undefined && this.#isKept(kept) && !kept.contested.isContested();
+    return kept && this.#isKept(kept) && !kept.contested.isContested() ? kept.takenAtMs : undefined;
   }
 
   /** Resolves when the change of the address that is under way has ended, such as its return after the daemon has hung. */

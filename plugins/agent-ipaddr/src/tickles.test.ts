@@ -15,9 +15,10 @@ async function send({ contestedFrom = 9, hasRules = false, fails = false }) {
     if (fails) throw new Error("not permitted");
     rounds.push(round);
   };
+  const forgetStale: NetworkSockets["forgetStale"] = async () => void events.push("forgotten");
   const tickles = new Tickles({
-    network: { sockets: { tickle } } as Network,
-    keeper: { placeOf: () => PLACE, isSoleOwner: () => rounds.length < contestedFrom },
+    network: { sockets: { tickle, forgetStale } } as Network,
+    keeper: { placeOf: () => PLACE, soleOwnerSinceMs: () => (rounds.length < contestedFrom ? 0 : undefined) },
     moves: { hasRules: () => hasRules },
     clock,
     log: loggerOf((_, event) => events.push(event)),
@@ -27,10 +28,14 @@ async function send({ contestedFrom = 9, hasRules = false, fails = false }) {
 }
 
 it.each([
-  ["sends four rounds", {}, { isDone: true, rounds: [0, 1, 2, 3], events: ["address.tickled"] }],
-  ["holds back in a planned move", { hasRules: true }, { isDone: false, rounds: [] }],
+  ["sends four rounds", {}, { isDone: true, rounds: [0, 1, 2, 3], events: ["forgotten", "address.tickled"] }],
+  ["holds back in a planned move", { hasRules: true }, { isDone: false, rounds: [], events: [] }],
   ["stops when another host claims the address", { contestedFrom: 1 }, { isDone: false, rounds: [0] }],
-  ["gives up without permission", { fails: true }, { isDone: true, events: ["address.not-tickled"] }],
+  [
+    "gives up without permission",
+    { fails: true },
+    { isDone: true, events: ["forgotten", "address.not-tickled"] },
+  ],
 ])("%s", async (_, situation, expected) => {
   expect(await send(situation)).toMatchObject(expected);
 });

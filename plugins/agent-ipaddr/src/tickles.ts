@@ -8,7 +8,7 @@ import type { PlannedMoves } from "./planned-move.js";
 
 export interface TicklesInit {
   readonly network: Network;
-  readonly keeper: Pick<AddressKeeper, "placeOf" | "isSoleOwner">;
+  readonly keeper: Pick<AddressKeeper, "placeOf" | "soleOwnerSinceMs">;
   readonly moves: Pick<PlannedMoves, "hasRules"> | undefined;
   readonly clock: Clock;
   readonly log: Logger;
@@ -30,12 +30,16 @@ export class Tickles {
 
   /** As `ResourceAgent.tickle`. Never rejects. */
   async send(address: string, connections: readonly string[], signal: AbortSignal): Promise<boolean> {
-    const { network, keeper, moves, clock, log } = this.#init;
+    const { network, keeper, clock, log } = this.#init;
+    if (this.#aloneSinceMs(address) === undefined) return false;
     try {
       for (const [round, pauseMs] of ADDRESS_LIMITS.ticklePausesMs.entries()) {
-        await pause(clock, pauseMs, signal);
+        await Promise.all([
+          pause(clock, pauseMs, signal),
+          round === 0 && this.#forgetStale(address, connections, signal),
+        ]);
         const place = keeper.placeOf(address);
-        const mayBeAlive = !keeper.isSoleOwner(address) || moves?.hasRules(address) === true;
+        const mayBeAlive = this.#aloneSinceMs(address) === undefined;
         if (place === undefined || mayBeAlive || signal.aborted) return false;
         if (network.sockets.tickle === undefined) break;
         await network.sockets.tickle(place, connections, round, signal);
@@ -45,5 +49,21 @@ export class Tickles {
       log.warn("address.not-tickled", { address, error: errorText(error) });
     }
     return true;
+  }
+
+  /** Never rejects: most clients are reached without it. */
+  async #forgetStale(address: string, connections: readonly string[], signal: AbortSignal): Promise<void> {
+    const { network, keeper, clock, log } = this.#init;
+    const [place, sinceMs] = [keeper.placeOf(address), this.#aloneSinceMs(address)];
+    if (place === undefined || sinceMs === undefined) return;
+    await network.sockets
+      .forgetStale?.(place, connections, clock.nowMs() - sinceMs, signal)
+      .catch((error: unknown) => log.warn("address.not-tickled", { address, error: errorText(error) }));
+  }
+
+  /** Since when this node answers for the address. Undefined: another host may have connections of it that are alive. */
+  #aloneSinceMs(address: string): number | undefined {
+    const { keeper, moves } = this.#init;
+    return moves?.hasRules(address) === true ? undefined : keeper.soleOwnerSinceMs(address);
   }
 }

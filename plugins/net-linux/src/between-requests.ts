@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { groupBy, nextTurn } from "./batches.js";
 import type { IpAddress } from "./ip-address.js";
 import type { Libc } from "./libc.js";
-import { decodeAttributes, type NetlinkMessage } from "./netlink-messages.js";
+import type { NetlinkMessage } from "./netlink-messages.js";
 import { Errno } from "./network-errors.js";
 import { Rtnetlink } from "./rtnetlink.js";
 import {
@@ -14,8 +14,10 @@ import {
   ESTABLISHED,
   ID_BYTES,
   NETLINK_SOCK_DIAG,
-  type Query,
+  SOCK_DESTROY,
   SOCK_DIAG_BY_FAMILY,
+  tcpInfoOf,
+  WITH_INFO,
 } from "./sock-diag.js";
 
 /** A connection that has carried nothing for this long is idle. */
@@ -170,13 +172,6 @@ function isUnchanged(one: SocketActivity, other: SocketActivity): boolean {
   return one.segmentsIn === other.segmentsIn && one.segmentsOut === other.segmentsOut;
 }
 
-const SOCK_DESTROY = 21;
-const INET_DIAG_INFO = 2;
-const WITH_INFO: Query = { states: 1 << ESTABLISHED, extensions: 1 << (INET_DIAG_INFO - 1) };
-/** Sizes of struct inet_diag_msg, and of struct tcp_info in Linux 4.6, which added the last field that is read here. */
-const MESSAGE_BYTES = 72;
-const INFO_BYTES = 160;
-
 interface DiagSocket extends SocketActivity {
   readonly family: number;
   /** Of its end on this host. */
@@ -215,8 +210,8 @@ function resetIfStillDue(
 }
 
 function decodeSocket({ body }: NetlinkMessage): DiagSocket | undefined {
-  const info = decodeAttributes(body.subarray(MESSAGE_BYTES)).get(INET_DIAG_INFO);
-  if (info === undefined || info.length < INFO_BYTES || body[1] !== ESTABLISHED) return undefined;
+  const info = tcpInfoOf(body);
+  if (info === undefined || body[1] !== ESTABLISHED) return undefined;
   return {
     family: body.readUInt8(0),
     address: addressAt(body, "local"),

@@ -1,20 +1,25 @@
-// Lists the TCP connections that the kernel's connection tracking translates (DNAT, redirect), through ctnetlink.
+// The kernel's connection tracking, through ctnetlink: lists the TCP connections that it translates (DNAT, redirect), and deletes stale entries.
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import type { IpFamily } from "@systole/sdk";
 import { groupBy } from "./batches.js";
-import { formatIp, parseIp } from "./ip-address.js";
+import { formatIp, type IpAddress, parseIp } from "./ip-address.js";
 import { AF_INET, AF_INET6, type Libc, NETLINK_NETFILTER } from "./libc.js";
 import { decodeAttributes, encodeAttribute, encodeNumberAttribute } from "./netlink-messages.js";
 import { Rtnetlink } from "./rtnetlink.js";
 import type { End, Translation } from "./translated-connections.js";
 
-/** IPCTNL_MSG_CT_GET of the subsystem NFNL_SUBSYS_CTNETLINK. */
+const SETTINGS = "/proc/sys/net/netfilter";
+/** IPCTNL_MSG_CT_GET and IPCTNL_MSG_CT_DELETE of the subsystem NFNL_SUBSYS_CTNETLINK. */
 const CT_GET = 0x101;
+const CT_DELETE = 0x102;
 const NFGENMSG_BYTES = 4;
 const NESTED = 0x8000;
 const CTA_TUPLE_ORIG = 1;
 const CTA_TUPLE_REPLY = 2;
 const CTA_STATUS = 3;
 const CTA_PROTOINFO = 4;
+const CTA_TIMEOUT = 7;
+const CTA_ID = 12;
 const CTA_FILTER = 25;
 const CTA_STATUS_MASK = 26;
 const CTA_TUPLE_IP = 1;
@@ -24,6 +29,11 @@ const CTA_PROTO_NUM = 1;
 const CTA_PROTO_PORT = { source: 2, destination: 3 } as const;
 const CTA_PROTOINFO_TCP = 1;
 const CTA_PROTOINFO_TCP_STATE = 1;
+const CTA_PROTOINFO_TCP_FLAGS_ORIGINAL = 4;
+const IP_CT_TCP_FLAG_BE_LIBERAL = 0x08;
+const IP_CT_TCP_FLAG_MAXACK_SET = 0x20;
+/** TIME_WAIT and CLOSE. */
+const CLOSED_STATES: readonly number[] = [7, 8];
 const CTA_FILTER_ORIG_FLAGS = 1;
 const FILTER_BY_DESTINATION = 0x2;
 const FILTER_BY_PROTOCOL = 0x8;
@@ -40,7 +50,16 @@ export const OPEN_TRACKED_STATES: readonly string[] = [
   "LAST_ACK",
 ];
 
-/** The open connections that were made to one of `addresses`. Rejects with `NETWORK_UNSUPPORTED`. The request makes the kernel load its modules for tracking. */
+/** Ask this before any request, which would load the kernel's modules for tracking. */
+export function tracksConnections(): boolean {
+  return existsSync(`${SETTINGS}/nf_conntrack_count`) && readSetting("nf_conntrack_count") > 0;
+}
+
+function readSetting(name: string): number {
+  return Number(readFileSync(`${SETTINGS}/${name}`, "latin1"));
+}
+
+/** The open connections that were made to one of `addresses`. Rejects with `NETWORK_UNSUPPORTED`. */
 export async function listTracked(
   libc: Libc,
   addresses: ReadonlySet<string>,
@@ -66,8 +85,6 @@ export async function listTracked(
  * one of IPv6, because many kernels invert that comparison and list all other entries.
  */
 function encodeRequest(family: IpFamily, only: Buffer | undefined): Buffer {
-  const nested = (type: number, ...parts: readonly Buffer[]): Buffer =>
-    encodeAttribute(type | NESTED, Buffer.concat(parts));
   const protocol = nested(CTA_TUPLE_PROTO, encodeAttribute(CTA_PROTO_NUM, Uint8Array.of(IPPROTO_TCP)));
   const address =
     only === undefined ? [] : [nested(CTA_TUPLE_IP, encodeAttribute(CTA_IP[4].destination, only))];
@@ -115,6 +132,73 @@ function decodeTuple(
     return { address: formatIp(bytes), port: port.readUInt16BE(0) };
   });
   return source && destination && { source, destination };
+}
+
+/** Each packet that an entry accepts sets its time limit to one of these, in seconds. */
+export function readTcpTimeouts(): readonly number[] {
+  return readdirSync(SETTINGS)
+    .filter((name) => name.startsWith("nf_conntrack_tcp_timeout_"))
+    .map(readSetting);
+}
+
+/** The two ends of a TCP connection. */
+export interface Tuple {
+  readonly peer: IpAddress;
+  readonly peerPort: number;
+  readonly local: IpAddress;
+  readonly localPort: number;
+}
+
+/** Deletes the entry of `tuple` if it is closed, or has accepted no packet since `sinceMs` of `performance.now()`. The time that this takes does not depend on the size of the table. */
+export function deleteStaleEntry(
+  netlink: Rtnetlink,
+  tuple: Tuple,
+  sinceMs: number,
+  timeouts: readonly number[],
+): void {
+  const request = encodeTuple(tuple);
+  const answer = netlink.get(CT_GET, request);
+  const [message] = answer.ok ? answer.messages : [];
+  if (message === undefined) return;
+  const entry = decodeAttributes(message.body.subarray(NFGENMSG_BYTES));
+  const id = entry.get(CTA_ID);
+  if (id !== undefined && isStale(entry, performance.now() - sinceMs, timeouts))
+    netlink.change(CT_DELETE, 0, Buffer.concat([request, encodeAttribute(CTA_ID, id)]));
+}
+
+function isStale(entry: ReadonlyMap<number, Buffer>, idleMs: number, timeouts: readonly number[]): boolean {
+  const tcp = inside(inside(entry, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
+  if (CLOSED_STATES.includes(tcp.get(CTA_PROTOINFO_TCP_STATE)?.[0] ?? 0)) return true;
+  // An entry that conntrackd has copied from the former owner keeps its connection alive. Such an entry checks no sequence numbers, or has seen none.
+  const flags = tcp.get(CTA_PROTOINFO_TCP_FLAGS_ORIGINAL)?.[0] ?? 0;
+  if ((flags & IP_CT_TCP_FLAG_BE_LIBERAL) !== 0 || (flags & IP_CT_TCP_FLAG_MAXACK_SET) === 0) return false;
+  // The time that is left is rounded down. The shortest limit from which it can have run down gives the least time without a packet.
+  const left = entry.get(CTA_TIMEOUT)?.readUInt32BE(0) ?? Infinity;
+  const limit = Math.min(...timeouts.filter((seconds) => seconds >= left));
+  return Number.isFinite(limit) && (limit - left - 1) * 1000 > idleMs;
+}
+
+function encodeTuple({ peer, peerPort, local, localPort }: Tuple): Buffer {
+  const port = (type: number, value: number): Buffer =>
+    encodeAttribute(type, Uint8Array.of(value >> 8, value));
+  const { source, destination } = CTA_IP[local.family];
+  return Buffer.concat([
+    Uint8Array.of(local.family === 4 ? AF_INET : AF_INET6, 0, 0, 0),
+    nested(
+      CTA_TUPLE_ORIG,
+      nested(CTA_TUPLE_IP, encodeAttribute(source, peer.bytes), encodeAttribute(destination, local.bytes)),
+      nested(
+        CTA_TUPLE_PROTO,
+        encodeAttribute(CTA_PROTO_NUM, Uint8Array.of(IPPROTO_TCP)),
+        port(CTA_PROTO_PORT.source, peerPort),
+        port(CTA_PROTO_PORT.destination, localPort),
+      ),
+    ),
+  ]);
+}
+
+function nested(type: number, ...parts: readonly Buffer[]): Buffer {
+  return encodeAttribute(type | NESTED, Buffer.concat(parts));
 }
 
 function inside(attributes: ReadonlyMap<number, Buffer>, type: number): ReadonlyMap<number, Buffer> {

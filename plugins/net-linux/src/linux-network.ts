@@ -29,6 +29,7 @@ import { NativeLinks, ProgramLinks } from "./links.js";
 import { Rtnetlink } from "./rtnetlink.js";
 import { askOwnerByProgram, PROGRAM_PACE, ProgramAddresses, ProgramAnnouncer } from "./program-addresses.js";
 import { connectionLister } from "./list-connections.js";
+import { staleConnectionRemover } from "./stale-connections.js";
 import { Tickler } from "./tickle.js";
 import { listTranslations } from "./translated-connections.js";
 
@@ -147,7 +148,8 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
   const announcements = new Announcements(log);
   const addresses = new NativeAddresses({ rtnetlink, renewals, mirror, packets, announcements });
   const betweenRequests = new BetweenRequests(libc);
-  const tickler = new Tickler(libc, (name) => mirror.findInterface(name).index);
+  const indexOf = (name: string): number => mirror.findInterface(name).index;
+  const tickler = new Tickler(libc, indexOf);
   const echoes = new Set<NativeEcho>();
   return {
     name: "native",
@@ -168,6 +170,7 @@ function openNativeNetwork(libc: Libc, log: Logger): BackEnd {
       },
       ...connectionEnders(),
       listConnections: connectionLister(libc, addresses),
+      forgetStale: staleConnectionRemover(libc, indexOf),
       tickle: (...round) => tickler.send(...round),
     },
     close: async () => {

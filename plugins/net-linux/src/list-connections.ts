@@ -2,7 +2,8 @@
 // also have every closed connection, and those of all other addresses.
 import { MAX_LISTED_CONNECTIONS, type NetworkAddresses } from "@systole/sdk";
 import { Batches, groupBy } from "./batches.js";
-import { canonicalIp, parseIp, withoutZone } from "./ip-address.js";
+import type { Tuple } from "./conntrack.js";
+import { canonicalIp, type IpAddress, parseIp, withoutZone } from "./ip-address.js";
 import type { Libc } from "./libc.js";
 import { Rtnetlink } from "./rtnetlink.js";
 import {
@@ -52,6 +53,14 @@ export function connectionLister(
 
 const isOfOtherHost = ({ isLocal }: Connection): boolean => !isLocal;
 const textOf = ({ address, port, localPort }: Connection): string => `${address} ${port} ${localPort}`;
+
+/** Reads a connection that a peer has listed for the address `local`. */
+export function parseConnection(local: IpAddress, text: string): Tuple | undefined {
+  const [address = "", port, localPort] = text.split(" ");
+  const peer = parseIp(address);
+  if (peer?.family !== local.family) return undefined;
+  return { peer, peerPort: Number(port) & 0xffff, local, localPort: Number(localPort) & 0xffff };
+}
 
 /** By cookie. Only sockets that are not `known` from the last call are decoded, which is most of the work. */
 async function socketsOf(

@@ -3,21 +3,34 @@ import type { IpFamily } from "@systole/sdk";
 import { groupBy } from "./batches.js";
 import { commonBits, formatIp, type IpAddress } from "./ip-address.js";
 import { AF_INET, AF_INET6 } from "./libc.js";
-import { encodeAttribute } from "./netlink-messages.js";
+import { decodeAttributes, encodeAttribute } from "./netlink-messages.js";
 
 export const NETLINK_SOCK_DIAG = 4;
 export const SOCK_DIAG_BY_FAMILY = 20;
+export const SOCK_DESTROY = 21;
 export const IPPROTO_TCP = 6;
 export const ESTABLISHED = 1;
 /** The size of struct inet_diag_sockid. */
 export const ID_BYTES = 48;
 const INET_DIAG_REQ_BYTECODE = 1;
 const INET_DIAG_BC_S_COND = 7;
+const INET_DIAG_INFO = 2;
+/** Sizes of struct inet_diag_msg, and of struct tcp_info in Linux 4.6, which added the last field that is read. */
+const MESSAGE_BYTES = 72;
+const INFO_BYTES = 160;
 
 /** Bit masks: the states of the sockets, and what is reported besides struct inet_diag_msg. */
 export interface Query {
   readonly states: number;
   readonly extensions: number;
+}
+
+export const WITH_INFO: Query = { states: 1 << ESTABLISHED, extensions: 1 << (INET_DIAG_INFO - 1) };
+
+/** The struct tcp_info of an answer to `WITH_INFO`. A socket in TIME-WAIT has none. */
+export function tcpInfoOf(message: Buffer): Buffer | undefined {
+  const info = decodeAttributes(message.subarray(MESSAGE_BYTES)).get(INET_DIAG_INFO);
+  return info !== undefined && info.length >= INFO_BYTES ? info : undefined;
 }
 
 /** Requests for the sockets of these addresses, and of others that begin with the same bits. An IPv6 socket can have connections of IPv4. */

@@ -1,7 +1,7 @@
 // Sends "tickle" ACKs through a raw socket, at one pace for all addresses.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AddressSpec } from "@systole/sdk";
-import { checkAddress, parseIp } from "./ip-address.js";
+import { checkAddress } from "./ip-address.js";
 import {
   AF_INET,
   AF_INET6,
@@ -12,6 +12,7 @@ import {
   SOCK_NONBLOCK,
   SOCK_RAW,
 } from "./libc.js";
+import { parseConnection } from "./list-connections.js";
 import { addressFailed, errnoText } from "./network-errors.js";
 import { claimFilter, tickleAck } from "./packet-formats.js";
 import { IPPROTO_TCP } from "./sock-diag.js";
@@ -66,10 +67,10 @@ export class Tickler {
       for (const connection of connections) {
         if ((this.#sent += 1) % AT_ONCE === 0) await sleep(PAUSE_MS);
         if (signal.aborted) return;
-        const [address = "", port, localPort] = connection.split(" ");
-        const peer = parseIp(address);
-        if (peer?.family !== ip.family) continue;
-        const segment = tickleAck(ip, Number(localPort) & 0xffff, peer, Number(port) & 0xffff, round);
+        const tuple = parseConnection(ip, connection);
+        if (tuple === undefined) continue;
+        const { peer, peerPort, localPort } = tuple;
+        const segment = tickleAck(ip, localPort, peer, peerPort, round);
         // A failure concerns one client, and is like a loss on the way.
         libc.send(fd, segment, ipSocketAddress(peer, 0, index));
       }

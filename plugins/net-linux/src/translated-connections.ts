@@ -1,7 +1,7 @@
 // The open TCP connections to addresses that the kernel passes on to another address or port: by DNAT, as Docker publishes ports, or by IPVS. No
 // socket of this host shows them as the client has made them.
-import { open, readFile } from "node:fs/promises";
-import { listTracked, OPEN_TRACKED_STATES } from "./conntrack.js";
+import { open } from "node:fs/promises";
+import { listTracked, OPEN_TRACKED_STATES, tracksConnections } from "./conntrack.js";
 import { canonicalIp, formatIp } from "./ip-address.js";
 import type { Libc } from "./libc.js";
 import type { Connection } from "./tcp-connections.js";
@@ -41,9 +41,7 @@ async function trackedTranslations(
   addresses: ReadonlySet<string>,
   libc: Libc | undefined,
 ): Promise<readonly Translation[]> {
-  // The file is missing on a host without connection tracking, where a request would load it.
-  const count = await readFile("/proc/sys/net/netfilter/nf_conntrack_count", "latin1").catch(() => "0");
-  if (Number(count) === 0) return [];
+  if (!tracksConnections()) return [];
   const listed = libc && (await listTracked(libc, addresses).catch(() => undefined));
   return listed ?? (await readTable("nf_conntrack", addresses, parseTrackedLine));
 }

@@ -12,10 +12,10 @@ const SERVER = `require("net").createServer((one) => one.on("error", () => {}).p
   .listen({ port: ${ECHO_PORT}, backlog: 4096 }, () => console.log("listening"));`;
 
 /** A line on its input makes each connection send once. */
-const CLIENTS = `const [host, port, count] = process.argv.slice(1), all = [];
+const CLIENTS = `const [host, port, count, first] = process.argv.slice(1), all = [];
 const next = () => {
   if (all.length === Number(count)) return;
-  const one = require("net").connect(Number(port), host, () => one.write("x"));
+  const one = require("net").connect({ host, port: Number(port), localPort: Number(first) && Number(first) + all.length }, () => one.write("x"));
   one.once("data", next).on("data", () => console.log("answered")).on("error", () => {});
   all.push(one.on("close", () => console.log(Number(process.hrtime.bigint()) / 1e6)));
 };
@@ -47,13 +47,15 @@ export class WaitingClients {
       });
   }
 
+  /** The clients have the ports from `firstPort` on. 0: the kernel chooses them. */
   static async connect(
     lab: Lab,
     address: string,
     count: number,
     port: number = ECHO_PORT,
+    firstPort: number = 0,
   ): Promise<WaitingClients> {
-    const command = [process.execPath, "-e", CLIENTS, address, String(port), String(count)];
+    const command = [process.execPath, "-e", CLIENTS, address, ...[port, count, firstPort].map(String)];
     const clients = new WaitingClients(lab, lab.client.spawn(command, ["pipe", "pipe", "inherit"]), count);
     await lab.until(`${count} connections to ${address}`, () => clients.answers === count);
     return clients;

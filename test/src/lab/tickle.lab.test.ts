@@ -17,6 +17,7 @@ const COUNT = 300;
 const TICKLED_WITHIN_MS = 5000;
 const STATEFUL =
   "add table inet f; add chain inet f in { type filter hook input priority 0; }; add rule inet f in meta l4proto tcp ct state invalid drop";
+const REDIRECT = `add table inet n; add chain inet n in { type nat hook prerouting priority -100; }; add rule inet n in tcp dport 99 redirect to :${ECHO_PORT}`;
 
 let lab: Lab;
 let clients: WaitingClients[] = [];
@@ -48,19 +49,21 @@ async function healthy(): Promise<void> {
 
 afterEach(() => clients.splice(0).forEach((one) => one.close()));
 
-describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
-  beforeAll(async () => {
-    lab = await Lab.withFiles();
-    await lab.prepare(async () => {
-      for (const [index, host] of [lab.client, ...lab.nodes.map((node) => node.host)].entries())
-        await host.must(["ip", "address", "add", `fd00:180::10${index}/64`, "dev", "eth0", "nodad"]);
-      await formCluster(lab, {
-        apply: `groups: { web: { resources: [${WEB}/24/eth0, "${WEB6}/64/eth0"] } }`,
-      });
-      for (const { host } of lab.nodes) await startEchoServer(lab, host);
-      await healthy();
+async function openThreeNodes(): Promise<void> {
+  lab = await Lab.withFiles();
+  await lab.prepare(async () => {
+    for (const [index, host] of [lab.client, ...lab.nodes.map((node) => node.host)].entries())
+      await host.must(["ip", "address", "add", `fd00:180::10${index}/64`, "dev", "eth0", "nodad"]);
+    await formCluster(lab, {
+      apply: `groups: { web: { resources: [${WEB}/24/eth0, "${WEB6}/64/eth0"] } }`,
     });
-  }, 240_000);
+    for (const { host } of lab.nodes) await startEchoServer(lab, host);
+    await healthy();
+  });
+}
+
+describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
+  beforeAll(openThreeNodes, 240_000);
   afterAll(() => lab.close());
 
   it("keep their connections through restart-daemon, a planned move, and a move back", async () => {
@@ -78,15 +81,13 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
   it("learn of a cut, through stateful firewalls, from a daemon that was restarted", async () => {
     await lab.until("one owner", () => lab.holdersOf(WEB).length === 1);
     const fault: LabFault = { kind: "isolate", node: owner() };
-    const hosts = [lab.client, ...lab.nodes.map((node) => node.host)];
-    for (const host of hosts) await nft(host, STATEFUL);
+    for (const host of [lab.client, ...lab.nodes.map((node) => node.host)]) await nft(host, STATEFUL);
     await connect([WEB, WEB6]);
     for (const name of others(fault.node)) await lab.systole(name, "restart-daemon");
     await pause(2 * LISTED_WITHIN_MS);
     await lab.inject(fault);
     await expect.poll(ended).toEqual([COUNT, COUNT]);
-    // The former owner still tracks the lost connections. Its firewall would drop the answer of a later client that happens to use one of their ports.
-    for (const host of hosts) await nft(host, "delete table inet f");
+    await nft(lab.client, "delete table inet f");
     await lab.end(fault);
     await healthy();
   });
@@ -110,10 +111,7 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
   it("learn of a loss of power, also if the kernel had passed their connections on", async () => {
     await lab.until("one owner", () => lab.holdersOf(WEB).length === 1);
     const node = lab.node(owner());
-    await nft(
-      node.host,
-      `add table inet n; add chain inet n in { type nat hook prerouting priority -100; }; add rule inet n in tcp dport 99 redirect to :${ECHO_PORT}`,
-    );
+    await nft(node.host, REDIRECT);
     await connect([WEB, WEB6], 99);
     await lab.inject({ kind: "power-off", node: node.name });
     await expect.poll(ended).toEqual([COUNT, COUNT]);
@@ -122,6 +120,47 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
   it("are in no log", () => {
     expect(tickles()).toBeGreaterThan(0);
     expect(lab.logs(10_000)).not.toMatch(new RegExp(`${CLIENT}|fd00:180::100`));
+  });
+});
+
+describeInLab("clients that wait on ports that they have used before", () => {
+  beforeAll(async () => {
+    await openThreeNodes();
+    for (const { host } of lab.nodes) await nft(host, `${STATEFUL}; ${REDIRECT}`);
+  }, 240_000);
+  afterAll(() => lab.close());
+
+  /** Connects to each address, directly and through a translation, and loses the owner. */
+  async function failOver(firstPort: number, kind: "isolate" | "hang"): Promise<void> {
+    const node = owner();
+    const targets = [WEB, WEB6].flatMap((address) => [ECHO_PORT, 99].map((port) => ({ address, port })));
+    clients = await Promise.all(
+      targets.map(({ address, port }, index) =>
+        WaitingClients.connect(lab, address, COUNT, port, firstPort + index * COUNT),
+      ),
+    );
+    await pause(LISTED_WITHIN_MS);
+    await lab.inject({ kind, node });
+    await expect.poll(ended).toEqual(targets.map(() => COUNT));
+    // A tickle that comes late would end the next connections on these ports.
+    await pause(TICKLED_WITHIN_MS);
+    clients.splice(0).forEach((one) => one.close());
+    if (kind === "hang") {
+      await lab.node(node).killHard();
+      await lab.start([node]);
+    } else await lab.end({ kind, node });
+    await healthy();
+  }
+
+  it.each([
+    ["has stopped the address when it was cut off", "isolate", 10_000],
+    ["has kept its sockets, because the guard has removed the address", "hang", 20_000],
+  ] as const)("learn of a failover to a node that %s", async (_, kind, firstPort) => {
+    const first = owner();
+    await failOver(firstPort, kind);
+    expect(owner()).not.toBe(first);
+    await failOver(firstPort, "isolate");
+    expect(owner()).toBe(first);
   });
 });
 
