@@ -18,6 +18,7 @@ import {
   encodeBrief,
   encodeReport,
   type NodeReport,
+  relayedStops,
   REPORT_FIELD,
 } from "../ownership/claim-report.js";
 import { RecordKeeper } from "../record/record-keeper.js";
@@ -93,6 +94,7 @@ class Arbiter implements PolicyMachine {
       quorum: "answers",
       prepared: [],
       serves: [],
+      relayed: relayedStops(this.groups, new Map(reports)),
     } as const;
     // A function acts only when it is called, so each call with a sign of life is answered with one.
     const isAnswer = input.kind === "status.heard" && nowMs > this.publishedAtMs;

@@ -11,6 +11,7 @@ import {
   withoutSecrets,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
+import { isAmong } from "../lookups.js";
 import { isCount, textsIn } from "../read-json.js";
 import type { Reason } from "../reason.js";
 
@@ -89,6 +90,8 @@ export interface NodeReport {
   readonly moves?: ReadonlyMap<string, string>;
   /** Groups that serve users there although they are not `started`, so that their followers run on. Undefined: it has version 1.0 or older. */
   readonly serves?: readonly string[];
+  /** The result of `relayedStops`. Versions before 1.2 neither send nor read it. */
+  readonly relayed?: readonly string[];
   readonly groups: ReadonlyMap<string, GroupReport>;
 }
 
@@ -139,6 +142,32 @@ export function runsThere({ state }: GroupReport): boolean {
   return state === "started" || state === "starting";
 }
 
+/**
+ * What a node passes on to owners that wait to start a group: which of the nodes that the owner does not hear have confirmed its claim and stopped the
+ * group. `groups` is this node's own report, and names the claims. `reports` are those of its peers.
+ */
+export function relayedStops(
+  groups: NodeReport["groups"],
+  reports: ReadonlyMap<string, NodeReport>,
+): readonly string[] {
+  const relayed: string[] = [];
+  for (const [key, { claim }] of groups) {
+    const owner = reports.get(claim.owner ?? "");
+    if (owner?.unheard === undefined || owner.groups.get(key)?.state !== "stopped") continue;
+    for (const node of owner.unheard) {
+      const there = reports.get(node)?.groups.get(key);
+      if (there?.state === "stopped" && sameClaim(there.claim, claim)) relayed.push(`${node} ${key}`);
+    }
+  }
+  return relayed;
+}
+
+/** The reporting node has heard that `node` has confirmed the claim and stopped the group. */
+export function relaysStop(report: NodeReport, node: string, key: string, claim: Claim): boolean {
+  const known = report.groups.get(key)?.claim;
+  return known !== undefined && sameClaim(known, claim) && isAmong(`${node} ${key}`, report.relayed);
+}
+
 /** With very many groups the reasons are left out. */
 export function encodeReport(report: NodeReport): ByteString {
   const text = encode(report, true);
@@ -168,6 +197,7 @@ export function sameReport(one: NodeReport, other: NodeReport): boolean {
   if (!sameItems(one.prepared ?? [], other.prepared ?? []) || !sameMoves(one.moves, other.moves))
     return false;
   if (!sameItems(one.serves ?? [], other.serves ?? [])) return false;
+  if (!sameItems(one.relayed ?? [], other.relayed ?? [])) return false;
   for (const [key, group] of one.groups) {
     const before = other.groups.get(key);
     if (before === undefined || !sameGroup(group, before)) return false;
@@ -224,6 +254,7 @@ function encode(report: NodeReport, withReasons: boolean): ByteString {
     prepared,
     ...next,
     serves: report.serves,
+    relayed: report.relayed?.length === 0 ? undefined : report.relayed,
     groups,
   });
 }
@@ -273,6 +304,7 @@ export function decodeReport(message: Message): NodeReport | undefined {
     ...(Array.isArray(value["prepared"]) && { prepared: textsIn(value["prepared"]) }),
     ...(Array.isArray(value["moves"]) && { moves: movesIn(value["moves"]) }),
     ...(Array.isArray(value["serves"]) && { serves: textsIn(value["serves"]) }),
+    ...(Array.isArray(value["relayed"]) && { relayed: textsIn(value["relayed"]) }),
     groups,
   };
 }

@@ -1,6 +1,7 @@
 // The rules of claims, as one pure function of what this node knows:
 // 1. A node runs a group only while the highest claim that it knows names it as the owner, or until it has handed the group over.
 // 2. It starts the group only when every living node has confirmed that claim and has stopped the group, and only if isolation permits it.
+//    Of a former owner that only other nodes hear, one of those must report the same.
 // 3. An owner that leaves, fails, or reaches fewer ping nodes claims the group for another node.
 // 4. When the owner of a claim is gone, the first suitable node claims the group for itself.
 // 5. If two nodes run a group, the one that its peer cannot hear stops it; if they hear each other, the one with the lower claim does.
@@ -9,7 +10,7 @@ import { LIMITS } from "../limits.js";
 import { isLive } from "../nodes.js";
 import { because, joined, type Reason } from "../reason.js";
 import { unprotected } from "../watchdog/protection.js";
-import { runsThere, sameClaim } from "./claim-report.js";
+import { relaysStop, runsThere, sameClaim } from "./claim-report.js";
 import type { Director } from "./director.js";
 import type { Decision, GroupFacts, NextClaim } from "./group-claim.js";
 import { heardElsewhere, isAlone, isAloneForLong, isReady, type Peer, peerOf, type World } from "./world.js";
@@ -245,10 +246,14 @@ export function ownerGone(group: GroupFacts, world: World): Reason | undefined {
 }
 
 /** A node that held the group, and that this node cannot hear but another node can. */
-export function mayRunUnheard({ holders }: GroupFacts, world: World): Reason | undefined {
+export function mayRunUnheard(
+  { holders }: GroupFacts,
+  world: World,
+  hasStopped: (holder: string) => boolean = () => false,
+): Reason | undefined {
   for (const holder of holders) {
     const heard = heardElsewhere(holder, world);
-    if (heard !== undefined) return joined(`${heard.text}: it may run there`, heard);
+    if (heard !== undefined && !hasStopped(holder)) return joined(`${heard.text}: it may run there`, heard);
   }
   return undefined;
 }
@@ -287,9 +292,12 @@ function mayRunUnreadable(world: World): Reason | undefined {
   return undefined;
 }
 
-/** What keeps this node from starting a group that it has claimed; undefined: nothing. */
-function startBlocker(group: GroupFacts, world: World): Reason | undefined {
-  const heard = mayRunUnheard(group, world) ?? mayRunSilent(group, world) ?? mayRunStuck(group, world);
+/** The part of `startBlocker` that concerns nodes which this node does not hear, apart from their fences. */
+export function unheardBlocker(group: GroupFacts, world: World): Reason | undefined {
+  const hasStopped = (holder: string): boolean =>
+    world.peers.some(({ report }) => report && relaysStop(report, holder, group.key, group.claim));
+  const heard =
+    mayRunUnheard(group, world, hasStopped) ?? mayRunSilent(group, world) ?? mayRunStuck(group, world);
   if (heard !== undefined) return heard;
   const unreadable = group.isOld ? mayRunUnreadable(world) : undefined;
   if (unreadable !== undefined) return unreadable;
@@ -300,6 +308,13 @@ function startBlocker(group: GroupFacts, world: World): Reason | undefined {
       [rival],
       `${rival} must be fenced first: it may have started the group meanwhile`,
     );
+  return undefined;
+}
+
+/** What keeps this node from starting a group that it has claimed; undefined: nothing. */
+function startBlocker(group: GroupFacts, world: World): Reason | undefined {
+  const unheard = unheardBlocker(group, world);
+  if (unheard !== undefined) return unheard;
   for (const peer of world.peers) {
     const { name } = peer;
     if (world.mustBeFenced.has(name)) return because("fencing", [name], `${name} must be fenced first`);

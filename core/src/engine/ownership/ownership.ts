@@ -20,7 +20,7 @@ import type { Protocol } from "../protocol.js";
 import { because, type Reason } from "../reason.js";
 import { answerOfOtherGroups, type ElsewhereAnswer } from "../runner/elsewhere.js";
 import type { Runner } from "../runner/runner.js";
-import { decodeUnheard, reportReader } from "./claim-report.js";
+import { decodeUnheard, relayedStops, reportReader } from "./claim-report.js";
 import { decideGroup } from "./decide.js";
 import type { Director } from "./director.js";
 import { GivingWay } from "./giving-way.js";
@@ -303,6 +303,7 @@ export class Ownership implements Protocol {
         }),
       ),
       serves: this.groups.filter(({ runner }) => runner.keepsServing()).map(({ spec }) => spec.key),
+      relayed: relayedStops(groups, this.reports.byName()),
       groups,
     });
   }

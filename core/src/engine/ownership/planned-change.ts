@@ -21,7 +21,9 @@
 // 4. No node prepares an address while the primary that it belongs to may still be promoted elsewhere: it would capture the replication.
 // 5. A node that leaves prepares nothing, and gives up what it has prepared. An isolated node cuts.
 // 6. The old node releases nothing to a node on which a service has failed to start, unless no other node can take the group.
-// 7. Every wait for another node has a time limit, after which the group stops in the ordinary way.
+// 7. Every wait for another node has a time limit, after which the group stops in the ordinary way. A fence, without which no node could start
+//    the group, is awaited beyond that limit unless the old node leaves.
+// 8. The new node begins to prepare only if it could start once the old one has released the group.
 import { eventEffect, type FieldsOf } from "../../events/index.js";
 import type { GroupMember, PolicyOutput } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
@@ -30,6 +32,7 @@ import { isLive } from "../nodes.js";
 import { because, type Reason } from "../reason.js";
 import type { Stage } from "../runner/handover.js";
 import { type GroupReport, sameClaim } from "./claim-report.js";
+import { unheardBlocker } from "./decide.js";
 import type { Decision, GroupClaim } from "./group-claim.js";
 import { isReached, isReady, peerOf, reportOn, type World } from "./world.js";
 
@@ -202,9 +205,12 @@ export class PlannedChanges {
   }
 }
 
-/** The start needs every peer's confirmation of the claim. While a peer that has just failed holds that up, the old node goes on serving. */
-function isConfirmed({ spec, claim }: GroupClaim, { peers }: World): boolean {
-  return peers
+/** Only the old node's release stands in the way of the start. While another peer holds the start up, the old node goes on serving. */
+function isConfirmed(group: GroupClaim, world: World): boolean {
+  const { spec, claim } = group;
+  if (world.mustBeFenced.size > 0 || unheardBlocker(group.facts(world.nowMs), world) !== undefined)
+    return false;
+  return world.peers
     .filter(isReached)
     .every(({ report }) => sameClaim(report?.groups.get(spec.key)?.claim ?? claim, claim));
 }
@@ -318,7 +324,8 @@ function obstacleTo(group: GroupClaim, to: string, world: World, terms: Handover
   if (first !== undefined && first.canHandOver !== true) return unableText(first);
   if (isTooOld(to, world)) return `the version of Systole on ${to} cannot prepare it`;
   const isLate = world.nowMs >= handover.untilMs;
-  if (isLate && handover.isIn("offered")) return `${to} has not prepared it in time`;
+  const awaitsFence = world.mustBeFenced.size > 0 && !world.leaving;
+  if (isLate && handover.isIn("offered") && !awaitsFence) return `${to} has not prepared it in time`;
   if (isLate && handover.isIn("awaiting-claim") && to === world.self)
     return "no other node was given it in time";
   return terms.obstacle(group);

@@ -13,6 +13,7 @@ describe("a node's report", () => {
     ready: true,
     pings: 2,
     unheard: ["cluster1"],
+    relayed: ["third 10.0.0.1"],
     groups: new Map([
       ["10.0.0.1", { claim: { epoch: 3, owner: "master" }, state: "started", ...WELL, why: undefined }],
       [

@@ -98,7 +98,7 @@ export function configured({
   return { groups: specs, placement };
 }
 
-function majority({ nodes, alive }: QuorumQuestion): QuorumAnswer {
+export function majority({ nodes, alive }: QuorumQuestion): QuorumAnswer {
   return alive.length * 2 > nodes.length ? { kind: "granted" } : { kind: "denied" };
 }
 
