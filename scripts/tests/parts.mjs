@@ -68,12 +68,8 @@ export const SUITES = [
     part: "simulated",
     files: /(?<!\.long)\.sim\.test\.ts$/,
     needs: [],
-    batch: (file) =>
-      file.startsWith("daemon/")
-        ? "daemon"
-        : /\/sim\/(found|many\/|rest|span-|agreement\/)/.test(file)
-          ? "lives"
-          : "scenarios",
+    // Two halves, because each process spends some seconds on optimizing the engine.
+    batch: (file) => (/^daemon\/|\/sim\/(found|many\/|rest|span-)/.test(file) ? "lives" : "scenarios"),
     computes: true,
     inGate: true,
   },
