@@ -46,6 +46,16 @@ export interface Checked {
 /** `base`: the text in the cluster record that this node followed when it was examined. Empty: none. */
 export type Proposal = Examined & { readonly base: string; readonly author?: Author | undefined };
 
+/** A configuration that is in use, and not yet in this node's files. */
+interface PendingWrite {
+  readonly agreed: string;
+  readonly examined: Examined;
+  /** The systole.yaml that was in use, and the base of the lineage, when the examination began. */
+  readonly before: string;
+  readonly base: string | undefined;
+  readonly origin: Origin | undefined;
+}
+
 /** A longer file is not parsed in the daemon, which would delay its status messages. */
 const MAX_PARSED_CHARACTERS = 32_000;
 /** A command waits this long for this node's files, so that the operator's next edit begins with them. */
@@ -162,7 +172,7 @@ export class RunningConfiguration {
   ): Promise<Answer & Pick<Examined, "united">> {
     let written = Promise.resolve();
     const followed = await this.inTurn(async () => {
-      const before = this.running.systoleYamlText ?? "";
+      const [before, base] = [this.text ?? "", this.lineage?.base];
       const how = { isForAll: true, wasAsked: this.asked === text, rival };
       const origin = how.wasAsked ? this.origin : undefined;
       const examined = await this.consider(this.fileWith(text), how).catch(errorText);
@@ -170,14 +180,15 @@ export class RunningConfiguration {
       const sinceMs = Date.now();
       const answer = await this.goOn(handle, examined, text);
       if (!answer.ok) return answer;
-      const { united } = examined;
+      const { united, file, fileBefore, hasUnagreed } = examined;
       const version = { text: united?.text ?? text, sinceMs };
       this.rememberVersion(
         { ...version, ...(this.proposed?.text === version.text && this.proposed) },
         before,
       );
       this.recorded = text;
-      written = this.writes.run(() => this.write(version.text, examined, before, origin));
+      if (file !== undefined && file === fileBefore && hasUnagreed !== true) this.rememberBase(file);
+      written = this.writes.run(() => this.write({ agreed: version.text, examined, before, base, origin }));
       return { ...answer, ...(united && { united }) };
     });
     await waitFor(written, { limitMs: WRITE_MS });
@@ -290,13 +301,14 @@ export class RunningConfiguration {
   }
 
   /** Logs a failure to write only as a warning, because the cluster record has the text too. */
-  private async write(agreed: string, examined: Examined, before: string, origin?: Origin): Promise<void> {
+  private async write(pending: PendingWrite): Promise<void> {
+    const { agreed, examined, origin } = pending;
     const { log, options } = this.init;
     const { path } = this;
     try {
       // Otherwise the write of a later version follows.
       if (agreed === this.agreed) {
-        await this.writeOwnFile(agreed, examined, before);
+        await this.writeOwnFile(pending);
         await replaceFile(agreedPath(path), agreed, { mode: 0o600 });
         const quorum = `${JSON.stringify(examined.quorum ?? {})}\n`;
         await replaceFile(quorumPath(options.haDirectory), quorum, { mode: 0o600 });
@@ -308,14 +320,16 @@ export class RunningConfiguration {
     if (origin !== undefined) await this.logChange(origin, examined);
   }
 
-  private async writeOwnFile(agreed: string, examined: Examined, before: string): Promise<void> {
+  private async writeOwnFile({ agreed, examined, before, base }: PendingWrite): Promise<void> {
     const { path } = this;
     const isStillThere = async ({ fileBefore }: Examined): Promise<boolean> =>
       fileBefore === undefined || decode(await readFile(path)).text === fileBefore;
-    // An earlier write or an operator may have replaced the file since it was examined.
-    const latest = (await isStillThere(examined))
-      ? examined
-      : await this.consider(this.fileWith(agreed), { isForAll: true });
+    // An earlier write or an operator may have replaced the file during its examination, or since.
+    const isSameBase = [base ?? before, examined.file].includes(this.lineage?.base);
+    const latest =
+      isSameBase && (await isStillThere(examined))
+        ? examined
+        : await this.consider(this.fileWith(agreed), { isForAll: true });
     const { file, fileBefore, hasUnagreed, isEdited } = latest;
     if (hasUnagreed === true) this.logUnagreed();
     if (file === undefined || !(await isStillThere(latest))) return;
