@@ -50,7 +50,8 @@ const lives = (kind, last, each) =>
     return [`lives ${seeds}`, `node test/dist/sim/many/index.js --threads 1 ${seeds}`];
   });
 
-const REAL = /^(?!test\/src\/(?!agents\/)).*\.lab\.test\.ts$/;
+const categoryOf = (file) => /^plugins\/(agent-nginx|agent|fence|net|transport)/.exec(file)?.[1] ?? "others";
+const REAL = { part: "real", needs: [PROGRAMS], workers: 4 };
 const LAB = { needs: [PROGRAMS, COMPARISON, DATABASES], workers: 2 };
 
 /** @type {readonly Suite[]} */
@@ -88,19 +89,11 @@ export const SUITES = [
     computes: true,
   },
   {
-    part: "real",
+    ...REAL,
     files: /\/(planned-move|stores|agent-reload|agent-drain|udp-namespaces|ocf-catalogue|packaged)\.lab\./,
-    needs: [PROGRAMS],
-    workers: 4,
   },
-  {
-    part: "real",
-    files: REAL,
-    needs: [PROGRAMS],
-    batch: (file) => /^plugins\/(agent-nginx|agent|fence|net|transport)/.exec(file)?.[1] ?? "others",
-    inGate: true,
-    workers: 4,
-  },
+  { ...REAL, files: /^plugins\/(agent-(?!nginx)|fence-).*\.lab\./, batch: categoryOf, inGate: true },
+  { ...REAL, files: /^(?!test\/src\/(?!agents\/)).*\.lab\./, batch: categoryOf },
   { part: "hosts", files: /^test\/src\/hosts\//, needs: [PROGRAMS, TARBALL] },
   { part: "clouds", files: /^test\/src\/clouds\//, needs: [PROGRAMS, conda("moto")], workers: 1 },
   {
@@ -127,7 +120,7 @@ export const SUITES = [
     workers: 1,
   },
   { part: "lab", files: /^test\/src\/gate\/installed\./, needs: [PROGRAMS, TARBALL], inGate: true },
-  { part: "lab", files: /^test\/src\/(gate\/|lab\/(acts|systemd-units)\.)/, needs: [PROGRAMS], inGate: true },
+  { part: "lab", files: /^test\/src\/gate\//, needs: [PROGRAMS], inGate: true },
   {
     part: "lab",
     files: /^test\/src\/lab\/debian-/,

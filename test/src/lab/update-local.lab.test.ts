@@ -1,4 +1,4 @@
-// One short `systole update` on two real daemons. Reboots and failures are in test/src/lab/update.lab.test.ts.
+// One short `systole update` on two real daemons. Reboots and failures are in update.lab.test.ts.
 import { afterAll, expect, it } from "vitest";
 import { resultOf } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
