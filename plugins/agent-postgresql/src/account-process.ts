@@ -24,7 +24,7 @@ const { user, uid, gid, nice } = JSON.parse(process.argv[1]);
 // Otherwise the account could open a debugger with this signal.
 process.on("SIGUSR1", () => {});
 process.title = "systole files";
-// A failover waits for these calls, so they get the priority of the daemon, also among sessions.
+// A failover waits for these calls, so they get the priority of the daemon, also among sessions. A daemon without that right works without it.
 try {
   require("node:os").setPriority(nice);
   require("node:fs").writeFileSync("/proc/self/autogroup", String(nice));

@@ -14,7 +14,7 @@ export interface Writer {
 }
 
 /**
- * Returns who can change the file or directory, or make its path lead elsewhere, apart from root and the user of this process. If there is such a
+ * Returns the accounts that can change the file or directory, or make its path lead elsewhere, apart from root and the user of this process. If there is such a
  * writer, root must not act on what it finds there. Goes by owners and modes. The path need not exist.
  */
 export async function writersOf(path: string): Promise<readonly Writer[]> {

@@ -203,7 +203,7 @@ export class RunningConfiguration {
     origin?: Origin,
   ): Promise<Checked> {
     [this.asked, this.origin] = [text, origin];
-    await this.changes.run(async () => undefined);
+    await this.changesInUse();
     const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true, joining });
     const problems = (examined.change?.needsRestart ?? errorsAmong(examined.problems)).map(sentenceOf);
     const next = examined.change?.next.model;
@@ -244,9 +244,14 @@ export class RunningConfiguration {
     return { path: this.path, text };
   }
 
+  /** Resolves when the daemon uses the changes that have begun. The files may still lack them. */
+  private changesInUse(): Promise<void> {
+    return this.changes.run(async () => undefined);
+  }
+
   /** Calls `use` when the files have the changes that have begun. */
   private async withFiles<Value>(use: () => Promise<Value>): Promise<Value> {
-    await this.changes.run(async () => undefined);
+    await this.changesInUse();
     return this.writes.run(use);
   }
 
