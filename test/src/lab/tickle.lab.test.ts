@@ -13,8 +13,6 @@ import { ECHO_PORT, LISTED_WITHIN_MS, startEchoServer, WaitingClients } from "..
 const WEB6 = "fd00:180::20";
 /** So many that each round of tickles is needed behind a firewall. */
 const COUNT = 300;
-/** A node pauses longer between two lists the more connections it has. Four times this many are listed within `LISTED_WITHIN_MS`. */
-const FEW = 20;
 /** Longer than all rounds of tickles. */
 const TICKLED_WITHIN_MS = 5000;
 const STATEFUL =
@@ -138,12 +136,12 @@ describeInLab("clients that wait on ports that they have used before", () => {
     const targets = [WEB, WEB6].flatMap((address) => [ECHO_PORT, 99].map((port) => ({ address, port })));
     clients = await Promise.all(
       targets.map(({ address, port }, index) =>
-        WaitingClients.connect(lab, address, FEW, port, firstPort + index * FEW),
+        WaitingClients.connect(lab, address, COUNT, port, firstPort + index * COUNT),
       ),
     );
     await pause(LISTED_WITHIN_MS);
     await lab.inject({ kind, node });
-    await expect.poll(ended).toEqual(targets.map(() => FEW));
+    await expect.poll(ended).toEqual(targets.map(() => COUNT));
     // A tickle that comes late would end the next connections on these ports.
     await pause(TICKLED_WITHIN_MS);
     clients.splice(0).forEach((one) => one.close());

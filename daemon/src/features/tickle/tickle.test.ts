@@ -1,7 +1,7 @@
 import type { ClusterHappening } from "@systole/core/ports";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { TickleTask } from "./tickle.js";
+import { pauseAfterLook, TickleTask } from "./tickle.js";
 
 let task: TickleTask;
 let tickles: { connections: readonly string[]; signal: AbortSignal }[];
@@ -52,4 +52,14 @@ it("stops when the node that had the connections returns, and not for another", 
   expect(tickles[0]?.signal.aborted).toBe(false);
   changed("b", "up");
   expect(tickles[0]?.signal.aborted).toBe(true);
+});
+
+it.each([
+  [0, 1, 2000],
+  [2000, 100, 2000],
+  [5000, 100, 5000],
+  [20_000, 100, 10_000],
+  [10, 300, 6000],
+])("pauses after a look at %i connections that took %i ms for %i ms", (connections, tookMs, pauseMs) => {
+  expect(pauseAfterLook(connections, tookMs)).toBe(pauseMs);
 });

@@ -8,10 +8,11 @@ import type { DaemonContext, DaemonTask, Service } from "../../node/peers/servic
 import { type ConnectionList, LastingConnections, withChanges } from "./connection-list.js";
 import { ListSender, Update } from "./list-sender.js";
 
-/** The pause between two looks. After two costly ones it is `PAUSE_FACTOR` times the processor time of a look. */
-const LOOK_EVERY_MS = 2000;
-const PAUSE_FACTOR = 100;
+const SHORTEST_PAUSE_MS = 2000;
 const LONGEST_PAUSE_MS = 10_000;
+const PAUSE_PER_CONNECTION_MS = 1;
+/** Looks take at most this share of a core. The kernel's tables can be long although the resources have few connections. */
+const LARGEST_SHARE = 0.05;
 /** A copy that its node has not confirmed for this long is dropped. A takeover may wait for a person who fences. */
 const COPY_KEPT_MS = 3_600_000;
 
@@ -22,6 +23,12 @@ interface Copy {
   readonly atMs: number;
   /** The resources whose connections were ended, or are being ended. */
   readonly tickled: Set<string>;
+}
+
+/** The pause after a look that has found `connections`, and has cost `tookMs` of processor time. A connection is listed after two looks. */
+export function pauseAfterLook(connections: number, tookMs: number): number {
+  const wantedMs = Math.max(connections * PAUSE_PER_CONNECTION_MS, tookMs / LARGEST_SHARE);
+  return Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, wantedMs));
 }
 
 const running = new WeakMap<DaemonContext["handle"], TickleTask>();
@@ -45,6 +52,7 @@ export class TickleTask implements DaemonTask {
   private readonly underWay = new Map<AbortController, string>();
   private readonly ends: readonly (() => void)[];
   private resources = new Map<string, { readonly spec: ResourceSpec; readonly agent: ResourceAgent }>();
+  private openCount = 0;
   private hasFailed = false;
 
   constructor(private readonly context: DaemonContext) {
@@ -103,9 +111,9 @@ export class TickleTask implements DaemonTask {
       // Not the time that has passed, which on a busy machine is mostly that of others.
       const { user, system } = process.cpuUsage(before);
       const tookMs = (user + system) / 1000;
-      const fairMs = Math.min(LONGEST_PAUSE_MS, PAUSE_FACTOR * Math.min(tookMs, lastTookMs));
+      // One costly look can be the daemon's other work.
+      await pause(pauseAfterLook(this.openCount, Math.min(tookMs, lastTookMs)), signal);
       lastTookMs = tookMs;
-      await pause(Math.max(LOOK_EVERY_MS, fairMs), signal);
     }
   }
 
@@ -117,6 +125,7 @@ export class TickleTask implements DaemonTask {
         if (open !== undefined) found.set(name, open);
       }),
     );
+    this.openCount = [...found.values()].reduce((sum, { length }) => sum + length, 0);
     const nowMs = performance.now();
     await this.own.look(found, nowMs);
     const { self, nodes } = this.context.model();
