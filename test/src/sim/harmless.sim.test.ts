@@ -19,14 +19,40 @@ const UNKNOWN = { ok: false, kind: "unknown", reason: "the API answers 503" } as
 const whatRuns = ({ nodes }: SimulatedCluster): string =>
   [...nodes.values()].map((node) => `${node.name}: ${[...node.running]} ${[...node.promoted]}`).join("; ");
 
-it.each(SEEDS)("seed %i: the cluster of init goes on serving", (seed) => {
-  const life = lifeOfSeed(seed, AUTHENTICATOR, "init");
-  const { nodes, groups, deadMs } = life.scene;
-  const { cluster, witness } = clusterOf(life.scene, life.seed, AUTHENTICATOR);
-  for (const name of nodes) cluster.start(name);
-  cluster.run(4 * deadMs);
-  cluster.until(() => cluster.stable(), 20 * deadMs, "stable");
+function stableCluster(seed: number) {
+  const { scene, seed: lifeSeed } = lifeOfSeed(seed, AUTHENTICATOR, "init");
+  const { cluster, witness } = clusterOf(scene, lifeSeed, AUTHENTICATOR);
+  for (const name of scene.nodes) cluster.start(name);
+  cluster.run(4 * scene.deadMs);
+  cluster.until(() => cluster.stable(), 20 * scene.deadMs, "stable");
+  return { ...scene, cluster, witness };
+}
 
+it.each(seeds([1]))("seed %i: a cut that the manual calls tolerated stops nothing", (seed) => {
+  const { nodes, keepaliveMs, deadMs, cluster, witness } = stableCluster(seed);
+  const before = whatRuns(cluster);
+  const run = (forMs: number): void => cluster.run(forMs, () => expect(whatRuns(cluster)).toBe(before));
+  const node = nodes.find((name) => cluster.node(name).running.size > 0) ?? "";
+  const peers = nodes.filter((name) => name !== node);
+  const cuts: readonly (readonly Fault[])[] = [
+    [{ kind: "isolate", node }],
+    peers.map((to) => ({ kind: "half-cut", from: node, to })),
+    peers.map((from) => ({ kind: "half-cut", from, to: node })),
+  ];
+  const cutMs = (deadMs - 3 * keepaliveMs) / 2;
+  // Each cut begins a fifth of keepalive later in the round of status messages than the one before it.
+  const roundMs = keepaliveMs * (Math.ceil((cutMs + deadMs) / keepaliveMs) + 0.2);
+  for (const faults of cuts)
+    for (let phase = 0; phase < 5; phase += 1) {
+      for (const fault of faults) befall(cluster, fault, witness);
+      run(cutMs);
+      befall(cluster, { kind: "mend" }, witness);
+      run(roundMs - cutMs);
+    }
+});
+
+it.each(SEEDS)("seed %i: the cluster of init goes on serving", (seed) => {
+  const { nodes, groups, deadMs, cluster, witness } = stableCluster(seed);
   const before = whatRuns(cluster);
   const story: string[] = [];
   const random = new Random(seed);

@@ -32,7 +32,7 @@ export interface Disturbance {
 
 /** Lengths of pauses and network cuts that the preset `vm` tolerates. Longer ones cost requests; docs/systole-yaml.md has the limits. */
 const PAUSES_S = [1, 2.6, 3.3];
-const CUTS_S = [1, 2];
+const CUTS_S = [1, 1.6];
 
 const dropping = (rule: string, seconds: number): string =>
   `nft 'add table inet away; add chain inet away out { type filter hook output priority 0; }; add rule inet away out ${rule}'; sleep ${seconds}; nft delete table inet away`;
