@@ -6,7 +6,7 @@ import { NODE_NAMES, type NodeName, type Variant } from "../lab-kit/cluster-file
 import type { Lab } from "../lab-kit/lab.js";
 import { type PairOptions, openPair } from "../lab-kit/pair.js";
 import type { Implementation } from "../lab-kit/programs.js";
-import { LabError, monotonicMs } from "../lab-kit/wait.js";
+import { LabError, monotonicMs, waitFor } from "../lab-kit/wait.js";
 import { record } from "./act-records.js";
 import { atRest, lostByScripts, START_ONE_BY_ONE } from "./acts.js";
 import { ErrorLines } from "./heartbeat-complaints.js";
@@ -57,6 +57,8 @@ export const START_TOGETHER = { initdeadSeconds: 20 } as const;
 
 /** How long a cluster may take over one act. */
 export const ACT_TIMEOUT_MS = 60_000;
+/** The client has only short connections. */
+const DRAIN_MS = 10_000;
 
 /** One cluster going through the acts of a chain. */
 export class ChainRun {
@@ -91,6 +93,7 @@ export class ChainRun {
       () => undefined,
       (error: Error) => error.message,
     );
+    await this.drained(result.expected);
     for (const log of this.logs) for (const line of log.fresh()) this.complaints.add(line);
     const nginxOn = this.nginxOn();
     const misplaced = nginxOn === result.expected ? undefined : `nginx runs on ${nginxOn || "no node"}`;
@@ -121,6 +124,13 @@ export class ChainRun {
   async close(): Promise<void> {
     this.keepLogs();
     await this.lab.close();
+  }
+
+  /** After a handover between two Systole nodes the cluster is stable while the former node drains, and stops its nginx. */
+  private async drained(expected: NodeName): Promise<void> {
+    if (NODE_NAMES.some((name) => this.lab.node(name).implementation !== "systole")) return;
+    const isOver = (): boolean => this.nginxOn() === expected;
+    await waitFor("the end of the drain", isOver, { timeoutMs: DRAIN_MS }).catch(() => undefined);
   }
 
   /** The nodes that users reach and on which nginx runs. */
