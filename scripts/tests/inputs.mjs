@@ -2,12 +2,16 @@
 // are not known, it stands for more.
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { CODE_OF_PAGES, codeInput } from "./page-code.mjs";
 
 /**
  * Paths in the repository. One that ends with a slash is the list of the names in a folder. `PRODUCT` and `EVERYTHING` stand for many paths.
  * @typedef {readonly string[]} Inputs
  */
-/** A file or, with a slash at its end, a folder. @typedef {{ path: string, kind: "changed" | "added" | "removed" }} Change */
+/**
+ * A file or, with a slash at its end, a folder. `hasSameCode`: it is a page, and only its sentences have changed.
+ * @typedef {{ path: string, kind: "changed" | "added" | "removed", hasSameCode?: boolean }} Change
+ */
 /** What daemon/bundle.mjs says of a program: the modules in each file, and the imports of each module. @typedef {{ files: Record<string, string[]>, imports: Record<string, string[]> }} Program */
 
 /** Every file from which the program or a package is made, except pages. */
@@ -37,6 +41,7 @@ export function inputsOf(read, sources, checkout) {
   const sourceOf = (path) => {
     if (sources.has(path)) return [path];
     if (STAMPS.test(path) || path.startsWith("node_modules/")) return [];
+    if (path.startsWith(CODE_OF_PAGES)) return [codeInput(path.slice(CODE_OF_PAGES.length))];
     if (path.startsWith("build/")) return [PRODUCT];
     const source = path.replace(/\/dist\//, "/src/").replace(/\.js(\.map)?$/, ".ts");
     if (path.endsWith("/") || sources.has(source)) return [source];
@@ -63,8 +68,9 @@ export function changesOf(inputs, changes) {
   const known = new Set(inputs);
   const folderOf = (path) => path.slice(0, path.lastIndexOf(basename(path)));
   const isInFolder = (path) => dirname(path) === "." || inputs.some((one) => one.startsWith(folderOf(path)));
-  return changes.filter(({ path, kind }) => {
+  return changes.filter(({ path, kind, hasSameCode }) => {
     if (known.has(EVERYTHING) || known.has(path) || BUILD.test(path)) return true;
+    if (known.has(codeInput(path)) && hasSameCode !== true) return true;
     if (known.has(PRODUCT) && !NOT_PRODUCT.test(path)) return true;
     if (kind === "changed") return false;
     return known.has(folderOf(path) || "/") || (!NEVER_PROBED.test(path) && isInFolder(path));

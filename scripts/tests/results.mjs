@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } fr
 import { release } from "node:os";
 import { resolve } from "node:path";
 import { changesOf } from "./inputs.mjs";
+import { codeOf } from "./page-code.mjs";
 
 /** @import { Change, Inputs } from "./inputs.mjs" */
 /** @import { Job } from "./parts.mjs" */
@@ -148,7 +149,12 @@ function changesBetween(from, to) {
   );
   return [...entries].flatMap(([, modes, letter, path]) => {
     const kind = KINDS[letter] ?? "changed";
-    if (!modes.includes("040000")) return { path, kind };
-    return kind === "changed" ? [] : { path: `${path}/`, kind };
+    if (modes.includes("040000")) return kind === "changed" ? [] : { path: `${path}/`, kind };
+    const codeIn = (tree) => codeOf(git(["cat-file", "blob", `${tree}:${path}`]));
+    return {
+      path,
+      kind,
+      hasSameCode: kind === "changed" && path.endsWith(".md") && codeIn(from) === codeIn(to),
+    };
   });
 }

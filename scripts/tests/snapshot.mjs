@@ -1,9 +1,19 @@
 // The built checkout as it was at one moment. Jobs run on copies of it, so edits and builds do not disturb them, and their reads can be told apart.
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { EVERYTHING, inputsOf } from "./inputs.mjs";
+import { CODE_OF_PAGES, codeOf } from "./page-code.mjs";
 import { root } from "./run.mjs";
 
 /** @import { Inputs } from "./inputs.mjs" */
@@ -30,6 +40,12 @@ export class Snapshot {
       cwd: root,
     });
     if (status !== 0) throw new Error(`The checkout could not be copied to ${this.#files}: ${stderr}`);
+    const pages = readdirSync(join(this.#files, "docs"), { recursive: true }).map((name) => `docs/${name}`);
+    for (const page of [...names, ...pages].filter((path) => path.endsWith(".md"))) {
+      const path = join(this.#files, CODE_OF_PAGES, page);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, codeOf(readFileSync(join(this.#files, page), "utf8")));
+    }
   }
 
   /**

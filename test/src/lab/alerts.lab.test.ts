@@ -1,10 +1,10 @@
 // Alerts on two real daemons: a program of Pacemaker's kind hears of resources and of a lost node, once each, also if a daemon was killed meanwhile.
-import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { TWO, WEB } from "../lab-kit/machine-files.js";
+import { codeOf } from "../lab-kit/page-steps.js";
 import { waitFor } from "../lab-kit/wait.js";
 
 const AGENT = "/etc/ha.d/alert.sh";
@@ -18,7 +18,7 @@ alerts:
   - { program: ${AGENT}, recipients: [${FILE}] }
 `;
 
-const page = readFileSync(new URL("../../../docs/alerts.md", import.meta.url), "utf8");
+const page = codeOf("docs/alerts.md");
 const agent = /<!-- agent -->\n```sh\n([^]*?)```/.exec(page)?.[1] ?? "";
 
 describeInLab("alerts", () => {

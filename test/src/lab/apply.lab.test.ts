@@ -9,10 +9,11 @@ import { describeInLab } from "../lab-kit/in-lab.js";
 import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { THREE, WEB, resourceScript, YAML_FILE } from "../lab-kit/machine-files.js";
+import { codeOf } from "../lab-kit/page-steps.js";
 
 const PATIENCE_MS = 60_000;
 
-const PAGE = readFileSync(fileURLToPath(new URL("../../../docs/operating.md", import.meta.url)), "utf8");
+const PAGE = codeOf("docs/operating.md");
 const SERVICE = fileURLToPath(new URL("../../../examples/five-node/service", import.meta.url));
 
 /** The block of docs/operating.md below the comment `mark`, which was made with this very cluster. */

@@ -1,9 +1,10 @@
 // Runs `lead` in several processes with a real witness, while processes and the witness are killed and paused.
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { clusterKey } from "@systole/witness";
 import { expect, it, onTestFinished } from "vitest";
+import { codeOf } from "../lab-kit/page-steps.js";
 import { NodeProgram } from "./node-program.js";
 
 const SECRET = "the secret of the witness in this test";
@@ -110,7 +111,7 @@ it("never has two leaders that run and are not aborted, and raises the epoch wit
 });
 
 it("runs the example of docs/library.md, which says when its key is wrong", async () => {
-  const page = readFileSync(new URL("../../../docs/library.md", import.meta.url), "utf8");
+  const page = codeOf("docs/library.md");
   const code = /```js\n([^]*?)```/.exec(page)?.[1] ?? "";
   const witness = new Witness();
   await witness.start();

@@ -1,10 +1,9 @@
 // Plugins of other authors: written, built, tested and run with only the published packages, outside the checkout.
-import { readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { NodeName } from "../lab-kit/cluster-files.js";
 import { describeInLab, PATIENCE_MS } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
+import { codeOf } from "../lab-kit/page-steps.js";
 import { openPair } from "../lab-kit/pair.js";
 import { waitFor } from "../lab-kit/wait.js";
 import {
@@ -24,7 +23,7 @@ const BLOCK = /<!-- (in|on|file) (.+) -->\n\n```\w+\n([\s\S]*?)```/g;
 
 /** The steps of a documentation page, in its order; blocks without a marker are not steps. */
 function stepsOfPage(name: string): readonly PageStep[] {
-  const page = readFileSync(fileURLToPath(new URL(`../../../docs/${name}`, import.meta.url)), "utf8");
+  const page = codeOf(`docs/${name}`);
   return [...page.matchAll(BLOCK)].flatMap(([, marker, where = "", text = ""]): readonly PageStep[] => {
     if (marker === "file") return [{ kind: "file", path: where, text }];
     return text

@@ -9,6 +9,7 @@ import { ROOT } from "./linux-package.js";
 
 const JOBS = {
   page: "cat docs/one.md",
+  code: "cat build/code-of-pages/docs/typed.md",
   list: "ls docs",
   module: "cat core/dist/alone.js",
   // As a daemon does it: in namespaces of its own, and without the environment of the test.
@@ -27,6 +28,7 @@ const MODULES = {
 const EMPTY = `package.json docs/one.md docs/two.md examples/site/index.html test/src/kit.ts core/src/alone.test.ts
 core/src/alone.ts core/src/constant.ts daemon/src/lazy.ts daemon/src/other.ts
 core/dist/alone.js daemon/dist/bundle/lazy.cjs build/systole_1.deb test/dist/generated.json`;
+const TYPED = "Type this.\n\n<!-- executed: start -->\n```sh\nsystole start\n```\n";
 
 let repository: string;
 const git = (...args: string[]) => execFileSync("git", args, { cwd: repository });
@@ -62,6 +64,7 @@ describe.runIf(labAbility().kind === "root" || process.env.CI === "true")("verif
     );
     write("scripts/node-runtime.mjs", "console.log(process.execPath);");
     write("daemon/dist/bundle/modules.json", JSON.stringify([MODULES]));
+    write("docs/typed.md", TYPED);
     git("init", "-q");
     git("add", "--all");
     expect(verify([]).status).toBe(0);
@@ -81,11 +84,23 @@ describe.runIf(labAbility().kind === "root" || process.env.CI === "true")("verif
     ["daemon/src/lazy.ts", ["daemon", "package"]],
     ["daemon/src/other.ts", ["package"]],
     ["examples/site/broken", ["package", "probe"]],
-    ["package.json", ["daemon", "list", "module", "package", "page", "probe"]],
+    ["package.json", ["code", "daemon", "list", "module", "package", "page", "probe"]],
   ])("after a change of %s repeats %j, and the job whose inputs are unknown", (path, expected) => {
     write(path, '{ "changed": true }\n');
     expect(due()).toEqual([...expected, "unknown"]);
   });
+
+  it.each([
+    ["this", []],
+    ["systole", ["code"]],
+    ["executed", ["code"]],
+  ])(
+    "after a change of the word %j in a page repeats %j of the jobs that type its code",
+    (word, expected) => {
+      write("docs/typed.md", TYPED.replace(word, "other"));
+      expect(due()).toEqual([...expected, "unknown"]);
+    },
+  );
 
   it("says why, and takes a result again when the change is undone", () => {
     rmSync(join(repository, "docs/one.md"));
