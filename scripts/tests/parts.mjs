@@ -50,6 +50,15 @@ const lives = (kind, last, each) =>
     return [`lives ${seeds}`, `node test/dist/sim/many/index.js --threads 1 ${seeds}`];
   });
 
+/** Files that `npm test` leaves to `verify`, because each takes several seconds. None has a life or an input that once showed a fault. */
+const SLOW_UNIT = `wrong/contracts record/random runner/placed-runner.random convert.property fuzz/properties
+tidy/regular-expressions unit/cluster-values unit/cloud-addresses unit/cloud-power unit/function-size unit/function-calls
+function/function-node src/function-agent web/enable host/v8-settings`;
+const SLOW_SIMULATED = `sim/watchdog sim/small-pulse sim/warm-standby sim/half-a-cable sim/rest life-as-transcript
+placed/notifications placed/attributes placed/maintenance placed/reconfigured placed/operators placed/groups
+placed/fence-race sim/planned-handovers sim/obstacles heartbeat-node/mixed agreement/rules simulate/simulate explain/explanation`;
+const anyOf = (names, suffix) => new RegExp(`/(${names.replaceAll(/\s+/g, "|")})${suffix}$`);
+
 const categoryOf = (file) => /^plugins\/(agent-nginx|agent|fence|net|transport)/.exec(file)?.[1] ?? "others";
 const REAL = { part: "real", needs: [PROGRAMS], workers: 4 };
 const LAB = { needs: [PROGRAMS, COMPARISON, DATABASES], workers: 2 };
@@ -57,6 +66,7 @@ const LAB = { needs: [PROGRAMS, COMPARISON, DATABASES], workers: 2 };
 /** @type {readonly Suite[]} */
 export const SUITES = [
   { part: "static", commands: STATIC_CHECKS, needs: [], computes: true, inGate: true },
+  { part: "unit", files: anyOf(SLOW_UNIT, ".test.ts"), needs: [], batch: () => "slow" },
   {
     part: "unit",
     files: /(?<!\.(sim|lab|machine))\.test\.ts$/,
@@ -67,10 +77,17 @@ export const SUITES = [
   },
   {
     part: "simulated",
+    files: anyOf(SLOW_SIMULATED, ".sim.test.ts"),
+    needs: [],
+    batch: (file) => (file.startsWith("daemon/") ? "commands" : "slow"),
+    computes: true,
+  },
+  {
+    part: "simulated",
     files: /(?<!\.long)\.sim\.test\.ts$/,
     needs: [],
     // Two halves, because each process spends some seconds on optimizing the engine.
-    batch: (file) => (/^daemon\/|\/sim\/(found|many\/|rest|span-)/.test(file) ? "lives" : "scenarios"),
+    batch: (file) => (/^daemon\/|\/sim\/(found|many\/|span-)/.test(file) ? "lives" : "scenarios"),
     computes: true,
     inGate: true,
   },
@@ -92,7 +109,7 @@ export const SUITES = [
     ...REAL,
     files: /\/(planned-move|stores|agent-reload|agent-drain|udp-namespaces|ocf-catalogue|packaged)\.lab\./,
   },
-  { ...REAL, files: /^plugins\/(agent-(?!nginx)|fence-).*\.lab\./, batch: categoryOf, inGate: true },
+  { ...REAL, files: /\/(ocf-agent|unit-agent|account)\.lab\./, batch: () => "in the gate", inGate: true },
   { ...REAL, files: /^(?!test\/src\/(?!agents\/)).*\.lab\./, batch: categoryOf },
   { part: "hosts", files: /^test\/src\/hosts\//, needs: [PROGRAMS, TARBALL] },
   { part: "clouds", files: /^test\/src\/clouds\//, needs: [PROGRAMS, conda("moto")], workers: 1 },
@@ -119,7 +136,6 @@ export const SUITES = [
     needs: [DATABASES, ...["postgresql", "seaweedfs", "moto"].map(conda)],
     workers: 1,
   },
-  { part: "lab", files: /^test\/src\/gate\/installed\./, needs: [PROGRAMS, TARBALL], inGate: true },
   { part: "lab", files: /^test\/src\/gate\//, needs: [PROGRAMS], inGate: true },
   {
     part: "lab",

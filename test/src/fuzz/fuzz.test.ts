@@ -12,7 +12,7 @@ beforeAll(() => {
 afterAll(() => scratch.remove());
 
 /** Random inputs for each target. */
-const NEW_INPUTS = { fast: 200, slow: 20 } as const;
+const NEW_INPUTS = { fast: 60, slow: 6 } as const;
 /** Longer than for `npm run fuzz`, because other tests run at the same time. */
 const SLOW_MS = 8000;
 

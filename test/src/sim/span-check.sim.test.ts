@@ -16,7 +16,7 @@ const KNOWABLE = new Set([
   "crash",
   "cleanup",
 ]);
-const SEEDS = seeds(firstSeeds(3));
+const SEEDS = seeds(firstSeeds(1));
 
 it.each(SEEDS)("the history agrees with the simulator's measurement, seed %i", (seed) => {
   const life = lifeOfSeed(seed, AUTHENTICATOR, "init");

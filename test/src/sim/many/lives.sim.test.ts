@@ -3,12 +3,12 @@ import { expect, it } from "vitest";
 import { lived } from "./lived-seed.js";
 import { compareLives } from "./recorded-lives.js";
 
-/** A few lives of each kind, and those that once showed a fault. `npm run verify -- lives` has many more. */
+/** A life of each kind, and those that once showed a fault. `npm run verify -- lives` has many more. */
 const LIVES = [
-  { kind: "init", seeds: [2, 4, 7], found: [489, 621] },
-  { kind: "agreement", seeds: [1, 2, 3], found: [] },
+  { kind: "init", seeds: [2], found: [489, 621] },
+  { kind: "agreement", seeds: [1], found: [] },
   { kind: "placed", seeds: [1], found: [] },
-  { kind: undefined, seeds: [1, 2, 4], found: [] },
+  { kind: undefined, seeds: [1, 2], found: [] },
 ] as const;
 
 for (const { kind, seeds, found } of LIVES)

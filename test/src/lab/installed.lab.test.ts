@@ -1,7 +1,7 @@
 // Systole as it is published: packed, installed outside the checkout, and run on two nodes.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
-import { InstalledNodes, PackedSite } from "../lab/installed-systole.js";
+import { InstalledNodes, PackedSite } from "./installed-systole.js";
 import type { Lab } from "../lab-kit/lab.js";
 import { openPair } from "../lab-kit/pair.js";
 
