@@ -170,6 +170,8 @@ function traffic(cluster: Exerciser, name: Name): Sent {
 }
 
 async function bandwidth({ cluster, tell }: Stage): Promise<void> {
+  // The cluster must be at rest: for about two seconds after a node's return, all send twice as much.
+  await pause(5000);
   const before = NAMES.map((name) => traffic(cluster, name));
   await pause(COUNTED_MS);
   for (const [index, name] of NAMES.entries()) {
