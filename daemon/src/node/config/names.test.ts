@@ -35,6 +35,11 @@ it.each([
   expect(untypableNames(loaded, new Set([JSON.parse(`"${name}"`) as string]))).toEqual([]);
 });
 
+it("warns of a group whose name is too long for the cluster record", () => {
+  expect(untypableNames(withGroup("x".repeat(255)))).toEqual([]);
+  expect(untypableNames(withGroup("x".repeat(256)))).toMatchObject([{ severity: "warning", line: 5 }]);
+});
+
 it("refuses a new name beyond Latin-1 only while a member cannot send it", () => {
   const older = { name: "cluster1", onlyLatin1: true } as NodeView;
   const codes = (before: LoadedConfig, after: LoadedConfig, peer: NodeView): readonly string[] =>

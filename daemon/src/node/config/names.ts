@@ -6,6 +6,8 @@ import type { LoadedConfig } from "./read-config.js";
 
 /** Control characters, and halves of surrogate pairs. Only an escape of YAML writes them. */
 const UNTYPABLE = /[\p{Cc}\p{Cs}]/u;
+/** @limit Configuration: Characters in the name of a group. `check` warns, and commands such as `move` and `ban` refuse the name. */
+const MAX_GROUP_NAME = 255;
 
 /** The names of the groups and of their resources. */
 export function namesIn({ groups }: Pick<ClusterModel, "groups">): ReadonlySet<string> {
@@ -28,6 +30,13 @@ export function untypableNames(
       `the name ${JSON.stringify(name)} contains ${character}, which is not a printable character; delete it`,
     );
   }
+  for (const { key } of draft?.groups ?? [])
+    if (key.length > MAX_GROUP_NAME)
+      problems.warning(
+        resourcePlaces.get(key) ?? keyPlace("groups", key),
+        "name.invalid",
+        `the name of this group has ${key.length} characters, but commands such as move and ban take at most ${MAX_GROUP_NAME}; give the group a shorter name`,
+      );
   return problems.found;
 }
 
