@@ -75,7 +75,7 @@ it.runIf(process.getuid?.() === 0)(
     const paths = Object.keys(modes).map((name) => `${root}/${name}`);
     for (const [name, mode] of Object.entries(modes)) fs.writeFileSync(`${root}/${name}`, "", { mode });
     fs.writeFileSync(`${root}/main`, paths.join("\n"));
-    const mayName = authority(new NodeProcesses(), new AbortController().signal);
+    const { mayName, refused } = authority(new NodeProcesses(), new AbortController().signal);
     const found = async (): Promise<readonly string[]> =>
       (
         await withMentioned(
@@ -88,6 +88,7 @@ it.runIf(process.getuid?.() === 0)(
     expect(await found()).toEqual(paths);
     for (const name of ["main", "own.conf"]) fs.chownSync(`${root}/${name}`, 65_534, 0);
     expect(await found()).toEqual(paths.slice(0, 2));
+    expect([...refused]).toEqual(paths.slice(2));
   },
 );
 

@@ -64,7 +64,7 @@ export async function needsOf(
   const shown = await units.systemctl.show(names, PROPERTIES, signal);
   if (!shown.ok) throw new Error(shown.answer.reason);
   const [configuration, data] = [new Set<string>(), new Set<string>()];
-  const mayName = authority(processes, signal);
+  const { mayName, refused } = authority(processes, signal);
   for (const unit of shown.value.filter(({ FragmentPath }) => FragmentPath !== "")) {
     const own = basename(unit.Id, extname(unit.Id)).split("@")[0] ?? "";
     const from = await packages.ofUnit(unit.FragmentPath, signal);
@@ -86,7 +86,8 @@ export async function needsOf(
     for (const path of files) configuration.add(path);
     for (const path of await dataOf(unit, words, [...given, ...others])) data.add(path);
   }
-  return { configuration: [...configuration], data: [...data] };
+  const withheld = await packages.unowned([...refused], signal);
+  return { configuration: [...configuration], data: [...data], withheld };
 }
 
 /** What a socket unit starts for its clients: the service of the same name, or an instance of such a template for each. */
@@ -99,7 +100,11 @@ function servicesBehind(name: string): readonly string[] {
 type MayName = (sources: readonly string[], path: string) => Promise<boolean>;
 
 /** Root copies what is named. So an account that can change a source may name only what it can write, and certificates and keys that it can read. */
-export function authority(processes: Processes, signal: AbortSignal): MayName {
+export function authority(
+  processes: Processes,
+  signal: AbortSignal,
+): { mayName: MayName; refused: ReadonlySet<string> } {
+  const refused = new Set<string>();
   const outputOf = async (command: string, ...args: readonly string[]): Promise<string | undefined> => {
     const run = await runAgentProgram(processes, { command, args }, signal);
     return run.ran && run.result.exitCode === 0 ? run.result.stdout.trim() : undefined;
@@ -110,11 +115,16 @@ export function authority(processes: Processes, signal: AbortSignal): MayName {
     const test = ["test", "-O", path, "-o", isCertificate(path) ? "-r" : "-w", path];
     return (await outputOf("setpriv", ...ids, "--", ...test)) !== undefined;
   };
-  return async (sources, path) => {
+  const mayName: MayName = async (sources, path) => {
     for (const source of sources)
-      for (const writer of await writersOf(source)) if (!(await mayUse(writer, path))) return false;
+      for (const writer of await writersOf(source)) {
+        if (await mayUse(writer, path)) continue;
+        refused.add(path);
+        return false;
+      }
     return true;
   };
+  return { mayName, refused };
 }
 
 /**

@@ -2,10 +2,11 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import type { ClusterModel } from "@systole/core";
+import type { ResourceAgent } from "@systole/core/ports";
 import { expect, it, onTestFinished } from "vitest";
 import type { FileList } from "./file-list.js";
 import { mayInclude } from "./new-paths.js";
-import { copyable, stayingBehind } from "./service-needs.js";
+import { copyable, needsOf, needsSentences, stayingBehind } from "./service-needs.js";
 
 const { signal } = new AbortController();
 
@@ -51,6 +52,20 @@ it("counts data as left behind unless a disk or `sync` has it", async () => {
     (name) => `/srv/${name}`,
   );
   expect(await stayingBehind(data, model, "one")).toEqual(["/srv/diskless"]);
+});
+
+it("names the files that an agent withholds, and copies none of them", async () => {
+  const resources = [{ name: "shop", agent: "systemd" }];
+  const model = { resources, groups: [{ key: "web", resources }] } as unknown as ClusterModel;
+  const withheld = ["/etc/secret.conf", "/etc/listed/a.conf", "/etc/resolv.conf"];
+  const agent = { supports: {}, needs: async () => ({ configuration: [], data: [], withheld }) };
+  const needs = await needsOf(model, () => agent as unknown as ResourceAgent);
+  expect(needs).toMatchObject([{ paths: [] }]);
+  expect(
+    needsSentences(needs, ["/etc/listed"])
+      .join()
+      .match(/\/etc\S+conf/g),
+  ).toEqual(["/etc/secret.conf"]);
 });
 
 const file = (path: string, content = "same"): FileList => [

@@ -35,6 +35,8 @@ export interface Needs {
   readonly paths: readonly string[];
   /** Configuration that cannot be copied. */
   readonly left: readonly string[];
+  /** See `ServiceNeeds`. */
+  readonly withheld: readonly string[];
   /** Data that does not follow the group. */
   readonly data: readonly string[];
 }
@@ -55,7 +57,8 @@ export async function needsOf(
       if (agentOf(agent)?.supports.replication === true && needs.configuration.length === 0) continue;
       // Each copy of a clone has its own data.
       const data = spec.clone === undefined ? await stayingBehind(needs.data, model, key) : [];
-      found.push({ resource, ...(await copyable(needs.configuration, signal)), data });
+      const withheld = (needs.withheld ?? []).filter((path) => !isOfTheMachine(path) && !SHARED.test(path));
+      found.push({ resource, ...(await copyable(needs.configuration, signal)), withheld, data });
     }
   return found;
 }
@@ -156,14 +159,18 @@ function mountPointOf(unit: string): string {
 
 /** For `init` and `add`. `copied`: the paths that are written under `sync`. */
 export function needsSentences(all: readonly Needs[], copied: readonly string[]): readonly string[] {
-  const ofFiles = all.flatMap(({ resource, paths, left }) => {
-    const own = paths.filter((path) => copied.some((one) => isWithin(path, one))).join(", ");
+  const isCopied = (path: string): boolean => copied.some((one) => isWithin(path, one));
+  const ofFiles = all.flatMap(({ resource, paths, left, withheld }) => {
+    const own = paths.filter(isCopied).join(", ");
+    const undecided = withheld.filter((path) => !isCopied(path)).join(", ");
     return [
       paths.length === 0 &&
         `No configuration of ${resource} was found. If it has one, name it under \`sync\` (docs/sync.md).`,
       own !== "" && `All nodes get these files of ${resource}, and each later change: ${own}.`,
       left.length > 0 &&
         `Not copied, because they belong to one machine, are too large, hold data or lie behind the link of another account: ${left.join(", ")}.`,
+      undecided !== "" &&
+        `Not copied, because only a file that another account can change names them: ${undecided}. If ${resource} needs them, name them under \`sync\`.`,
     ].filter((sentence) => sentence !== false);
   });
   const behind = dataFindings(all);
