@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { type Confirmers, type CopySource, timeLimit, waitFor } from "@systole/sdk";
 import { processAt } from "@systole/sdk/node";
-import { prepareAccess } from "./access.js";
+import { accessSettings, prepareAccess } from "./access.js";
 import { isStandby } from "./data-directory.js";
 import { setStartedAtBoot, stopUnit, unitOf } from "./debian.js";
 import type { Installation } from "./installation.js";
@@ -169,7 +169,8 @@ export class Server {
 
   private async prepareFiles(signal: AbortSignal): Promise<void> {
     await preparePassword(this.here);
-    await Promise.all([prepareSettings(this.here, signal), prepareAccess(this.here, signal)]);
+    await prepareAccess(this.here, signal);
+    await prepareSettings(this.here, Object.fromEntries(await accessSettings(this.here)), signal);
   }
 
   private async setRole(role: Settings, signal: AbortSignal): Promise<void> {

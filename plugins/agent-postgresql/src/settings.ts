@@ -32,8 +32,15 @@ export function configured(
   return here.program(["postgres", "-C", name, "-D", config, ...options], signal);
 }
 
-/** Writes the configuration of the server but for its role. */
-export async function prepareSettings(here: Installation, signal: AbortSignal): Promise<void> {
+/**
+ * Writes the configuration of the server but for its role. `access` is also on its command line, but a reload compares that with the files, and would
+ * ask for a restart.
+ */
+export async function prepareSettings(
+  here: Installation,
+  access: Settings,
+  signal: AbortSignal,
+): Promise<void> {
   const { paths } = here;
   const [ssl, walLevel] = await Promise.all([
     configured(here, "ssl", signal),
@@ -46,6 +53,7 @@ export async function prepareSettings(here: Installation, signal: AbortSignal): 
     wal_keep_size: megabytes(Math.min(totalBytes * KEPT.share, KEPT.mostBytes)),
   };
   const needed = {
+    ...access,
     listen_addresses: "*",
     hot_standby: "on",
     wal_log_hints: "on",

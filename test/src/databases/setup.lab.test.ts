@@ -123,6 +123,23 @@ describeInLab("PostgreSQL in two commands", () => {
   );
 
   it(
+    "needs no restart after a reload if pg_hba.conf and pg_ident.conf are root's",
+    async () => {
+      const lab = await openLab("used");
+      const alpha = lab.node("alpha");
+      await sh(alpha, `chown root ${CONFIGURATION}/pg_*.conf`);
+      await lab.systole("alpha", "init", ...INIT);
+      await sh(alpha, `echo "work_mem = 7MB" >> ${CONFIGURATION}/postgresql.conf`);
+      await local(alpha, "select pg_reload_conf()");
+      await answers(lab, ADDRESS, "show work_mem", "7MB");
+      expect(await local(alpha, "select count(*) from pg_settings where pending_restart")).toBe("0");
+      expect(await local(alpha, "select count(error) from pg_file_settings")).toBe("0");
+      await lab.systole("alpha", "status", "--check");
+    },
+    TEST_MS,
+  );
+
+  it(
     "undoes a failed init and a refused join, and replaces used data only on request",
     async () => {
       const lab = await openLab("used", "untouched");
