@@ -9,13 +9,19 @@ const PASSING =
   /^\/(?:usr|s?bin|lib\w*|boot|dev|proc|sys|run|tmp|var\/(?:run|lock|log|cache|tmp))(?:\/|$)|\.(?:log|pid|lock)$|\/s?bin$/;
 const COMMON = /^\/(?:var|var\/lib|var\/spool|var\/opt|srv|opt|home|root|mnt|media)?$/;
 
-/** The absolute paths outside comments. Of a pattern it is the directory, and one with a variable is left out. */
+const WORD =
+  /(?<=^|[\s"'=:,(<[])\/(?:\w|[^\s\p{ASCII}])(?:[\w.@+/-]|[^\s\p{ASCII}])*([*$%{]|(?<=\/)[(~!&^]|)/gmu;
+/** This may be a name with blanks or a command with arguments, so its words count too. */
+const QUOTED = /(?<=["'])\/[^\s"'*$%{/][^\n"'*$%{]*([*$%{]|(?=["']))/g;
+
+/** The absolute paths outside comments, which need not exist. Of a pattern it is the directory, and one with a variable is left out. */
 export function pathsIn(text: string): readonly string[] {
   const code = text.replaceAll(/(?:^[ \t]*(?:;|\/\/)|(?:^|\s)#).*/gm, "");
-  return [...code.matchAll(/(?<=^|[\s"'=:,(<[])\/\w[\w.@+/-]*([*$%{]?)/gm)].flatMap(([path, end]) => {
+  const paths = [...code.matchAll(QUOTED), ...code.matchAll(WORD)].flatMap(([path, end]) => {
     if (end === "") return resolve(path);
     return end === "*" ? dirname(path) : [];
   });
+  return [...new Set(paths)];
 }
 
 export function isConfiguration(path: string): boolean {

@@ -11,6 +11,15 @@ it.each<[string, readonly string[]]>([
   ['cert = "/etc/a.pem"; key=/etc/b.key', ["/etc/a.pem", "/etc/b.key"]],
   ["alias_maps = hash:/etc/aliases", ["/etc/aliases"]],
   ["include /etc/shop.d/*.conf", ["/etc/shop.d"]],
+  [
+    "a /etc/x/größe.conf /etc/x/支付.conf /etc/x/a–b /żółw/a.pem",
+    ["/etc/x/größe.conf", "/etc/x/支付.conf", "/etc/x/a–b", "/żółw/a.pem"],
+  ],
+  [
+    "include \"/etc/x/a b.conf\" '/etc/old site/*.conf'",
+    ["/etc/x/a b.conf", "/etc/old site", "/etc/x/a", "/etc/old"],
+  ],
+  ['include "/etc/x/(old).conf" /etc/y/[ab].conf', ["/etc/x/(old).conf", "/etc/y"]],
   ["<Directory /var/www/>", ["/var/www"]],
   ["# /etc/a\n  ; /etc/b\n// /etc/c\nport 1 # /etc/d", []],
   ["url http://host/etc/a $root/etc/b /etc/c/${name}.pem", []],

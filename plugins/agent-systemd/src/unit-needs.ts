@@ -69,7 +69,8 @@ export async function needsOf(
     const own = basename(unit.Id, extname(unit.Id)).split("@")[0] ?? "";
     const from = await packages.ofUnit(unit.FragmentPath, signal);
     const { command, environment } = await units.invocationOf(unit.Id, signal);
-    const given = pathsIn([...command.slice(1), ...Object.values(environment), unit.ExecStartPre].join("\n"));
+    const values = [...command.slice(1), ...Object.values(environment)].map(withQuotedPath);
+    const given = pathsIn([...values, unit.ExecStartPre].join("\n"));
     const ofUnit = pathsIn([unit.Environment, unit.ExecStart, unit.ExecStartPre].join("\n"));
     const named: string[] = [];
     for (const path of given.filter(isConfiguration))
@@ -88,6 +89,11 @@ export async function needsOf(
   }
   const withheld = await packages.unowned([...refused], signal);
   return { configuration: [...configuration], data: [...data], withheld };
+}
+
+/** A blank in an argument or in the value of a variable may be a part of its path. */
+function withQuotedPath(value: string): string {
+  return value.replace(/^([\w.-]+=)?(\/.*)/, '$1"$2"');
 }
 
 /** What a socket unit starts for its clients: the service of the same name, or an instance of such a template for each. */
@@ -168,7 +174,7 @@ async function mentionedIn(
     if (info?.isSymbolicLink() === true) found.push([[path, await realpath(path).catch(() => path)]]);
     if (info?.isFile() !== true) continue;
     const text = (await readRegularFile(path, MAX_READ.bytes)) ?? "";
-    if (!/^#!|\0|-----BEGIN /.test(text)) found.push([...new Set(pathsIn(text))].map((one) => [path, one]));
+    if (!/^#!|\0|-----BEGIN /.test(text)) found.push(pathsIn(text).map((one) => [path, one]));
   }
   return found.flat();
 }
