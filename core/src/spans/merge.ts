@@ -113,7 +113,10 @@ function standingAt(accounts: readonly Account[], atMs: number): Omit<Span, keyo
   const isOff = idle.length > 0 && idle.every(({ serving }) => serving.isOff);
   const state = nodes.length > 0 ? "served" : isOff ? "off" : "unserved";
   const causes = state === "unserved" ? idle : asked.filter(({ serving }) => serving.atMs === atMs);
-  const fault = causes.find(({ serving }) => serving.fault !== undefined)?.serving.fault;
+  // In a partial cut, a node considers a peer lost that goes on with the others.
+  const untrue = whole.flatMap(({ node }) => [`${node} was lost`, `${node} is dead`]);
+  const faults = causes.flatMap(({ serving }) => serving.fault ?? []);
+  const fault = faults.find((text) => !untrue.some((loss) => text.startsWith(loss)));
   return { state, nodes, ...(fault !== undefined && { fault }) };
 }
 

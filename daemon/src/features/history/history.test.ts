@@ -116,6 +116,20 @@ describe("the history", () => {
     expect(one.read(1000, { from: 103 }).groups).toMatchObject([{ unservedMs: 3000 }]);
   });
 
+  it("calls a planned move no failover because one node does not hear the new owner", () => {
+    const one = cluster();
+    one.see(NODES, 0, { groups: { web: "bravo" } });
+    one.see(NODES, 100, { groups: { web: undefined } });
+    one.see(NODES, 100.5, { groups: { web: "alpha" } });
+    one.lose(["bravo"], 105.6, ["alpha"]);
+    one.see(NODES, 150, { groups: { web: "alpha" } });
+    one.lose(["alpha"], 190, ["bravo"]);
+    const unheard = { owner: "bravo", state: "stopped", cause: "node-lost", why: "bravo is dead" } as const;
+    one.see(["alpha"], 200, { groups: { web: unheard }, dead: ["bravo"] });
+    one.see(["bravo", "charlie"], 200, { groups: { web: "bravo" } });
+    expect(one.read(300).marks.map(({ kind }) => kind)).toEqual(["move", "move"]);
+  });
+
   it.each([0, 30, -30])("believes the majority, and not a node that was cut off %i ms later", (alpha) => {
     const one = cluster({ alpha });
     one.see(NODES, 0, { groups: { web: "alpha", db: "bravo" } });
