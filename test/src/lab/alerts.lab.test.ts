@@ -5,7 +5,7 @@ import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { TWO, WEB } from "../lab-kit/machine-files.js";
 import { codeOf } from "../lab-kit/page-steps.js";
-import { waitFor } from "../lab-kit/wait.js";
+import { pause, waitFor } from "../lab-kit/wait.js";
 
 const AGENT = "/etc/ha.d/alert.sh";
 const FILE = "/var/log/alerts";
@@ -65,6 +65,19 @@ describeInLab("alerts", () => {
     await until("alpha", "node alpha is member", 2);
     await lab.settled("web alpha", TWO);
     expect(lines("alpha").filter((line) => line.includes("bravo"))).toEqual([]);
+  });
+
+  it("a new receiver of incidents hears nothing of faults that are over", async () => {
+    const receiver = `  - { program: ${AGENT}, recipients: [${OTHER_FILE}], on: [incident] }\n`;
+    await lab.inject({ kind: "power-off", node: "bravo" });
+    await until("alpha", "node bravo is lost");
+    await lab.inject({ kind: "start", node: "bravo" });
+    await lab.settled("web alpha", TWO);
+    editConfiguration(lab.node("alpha"), SETTINGS + receiver);
+    await lab.systole("alpha", "apply");
+    // An incident is told after 3 s of calm.
+    await pause(8000);
+    expect(lab.nodes.map((node) => node.read(OTHER_FILE))).toEqual(["", ""]);
   });
 
   it("a changed list holds after an apply, for what happens from then on", async () => {

@@ -11,8 +11,8 @@ export const alerts: Feature = {
   settings,
   receivers,
   calls: { incidents: async () => (await loadIncidents()).incidentService },
-  task: (context) =>
+  task: (context, isAtStart) =>
     context.model().alerts?.some(({ on }) => choosesIncidents(on)) === true
-      ? loadIncidents().then(({ startIncidents }) => startIncidents(context))
+      ? loadIncidents().then(({ startIncidents }) => startIncidents(context, isAtStart))
       : undefined,
 };

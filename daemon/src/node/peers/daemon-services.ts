@@ -54,7 +54,7 @@ export class DaemonServices implements PeerAccess {
           .then((calls) => calls.heard(happening.from, happening.message))
           .catch(this.logFailure("calls"));
     });
-    this.configured();
+    this.configured(true);
   }
 
   async request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]> {
@@ -91,10 +91,10 @@ export class DaemonServices implements PeerAccess {
   }
 
   /** Starts the tasks that the configuration needs now, and informs those that run. */
-  configured(): void {
+  configured(isAtStart = false): void {
     this.forEachHook(async (name, hook) => {
       if (this.tasks.has(name)) return this.tasks.get(name)?.reconfigured?.();
-      const task = await hook(this.context);
+      const task = await hook(this.context, isAtStart);
       if (task !== undefined) this.tasks.set(name, task);
     });
   }

@@ -63,7 +63,7 @@ export interface DaemonTask {
 }
 
 /** Called at the daemon's start, before peers are heard, and after each reconfiguration, until it returns a task. Every daemon loads it, so it imports the task lazily. */
-export type DaemonHook = (context: DaemonContext) => Promise<DaemonTask> | undefined;
+export type DaemonHook = (context: DaemonContext, isAtStart: boolean) => Promise<DaemonTask> | undefined;
 
 /** `isRefused`: the node cannot run with the text, and leaves the cluster when this second call has ended. */
 export type Preparation = (

@@ -45,7 +45,8 @@ export async function isSuperseded(entry: JournalEntry, signal: AbortSignal): Pr
   return false;
 }
 
-export async function startIncidents(context: DaemonContext): Promise<DaemonTask> {
+/** A receiver that is added later hears nothing of earlier events, which would look as if they had just happened. */
+export async function startIncidents(context: DaemonContext, isAtStart: boolean): Promise<DaemonTask> {
   const store = new FileStore(context.directories.state);
   let ledger = EMPTY_LEDGER;
   try {
@@ -55,7 +56,9 @@ export async function startIncidents(context: DaemonContext): Promise<DaemonTask
     const advice = "an open incident may be reported again";
     context.log.warn("alert.state-unusable", { reason: errorText(error), advice });
   }
-  return (running = new IncidentTask(context, store, ledger));
+  running = new IncidentTask(context, store, ledger);
+  if (isAtStart) for (const entry of context.events.after(0).entries) running.incidents.take(entry);
+  return running;
 }
 
 class IncidentTask implements DaemonTask {
@@ -91,10 +94,9 @@ class IncidentTask implements DaemonTask {
       },
       ledger,
     );
-    for (const entry of events.after(0).entries) this.incidents.take(entry);
     this.endListening = events.listen((entry) => {
       this.busyUntil = this.steps + BUSY_STEPS;
-      this.incidents.take(entry);
+      if (this.isWanted()) this.incidents.take(entry);
     });
   }
 
