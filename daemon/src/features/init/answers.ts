@@ -57,7 +57,9 @@ export function clusterNameFor(services: readonly string[]): string {
 export type Judge = (text: string) => string | undefined;
 
 export const judgeCluster: Judge = (text) =>
-  /^[A-Za-z0-9_.-]{1,64}$/.test(text) ? undefined : "write letters, digits, dots and dashes, such as web";
+  /^[A-Za-z0-9_.-]{1,64}$/.test(text)
+    ? undefined
+    : "write ASCII letters, digits, dots and dashes, such as web";
 
 export const judgeInterface: Judge = (text) =>
   INTERFACE_NAME.test(text) ? undefined : "write an interface's name as `ip link` shows it, such as eth0";

@@ -214,7 +214,7 @@ const Ping = v.union(
     Host,
     mapping({
       name: described(
-        v.pipe(v.string("write a name"), v.regex(NODE_NAME, "write letters, digits, dots and dashes")),
+        v.pipe(v.string("write a name"), v.regex(NODE_NAME, "write ASCII letters, digits, dots and dashes")),
         "Name of the group of hosts, e.g. `outside`.",
       ),
       hosts: described(
@@ -345,7 +345,7 @@ export const clusterKeys = {
     v.pipe(
       text("write the name of the cluster"),
       v.maxLength(64, "write at most 64 characters"),
-      v.regex(/^[A-Za-z0-9_.-]+$/, "write letters, digits, dots and dashes"),
+      v.regex(/^[A-Za-z0-9_.-]+$/, "write ASCII letters, digits, dots and dashes"),
     ),
     "Name of the cluster, the same on all nodes, e.g. `web`. Clusters on one MQTT broker need different names.",
   ),
