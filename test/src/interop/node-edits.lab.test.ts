@@ -83,6 +83,10 @@ function deletions(): void {
 /** Adds a node while `away` is stopped, and deletes it when `away` has returned and knows it. */
 async function addWithout(away: NodeName): Promise<void> {
   expect(await lab.node(away).stop(60_000)).toBe(0);
+  // heartbeat's scripts write a message to its FIFO in pieces. If hb_addnode and mach_down do so at once, heartbeat drops both messages.
+  const hasTakenOver = (): boolean =>
+    /shutdown notice[^]*mach_down takeover complete\./.test(lab.node(HEARTBEAT).logTail(200));
+  if (away === SYSTOLE) await lab.until("heartbeat to end its takeover", hasTakenOver);
   expect(await oldCommand(lab.node(peerOf(away)), "hb_addnode", "sixth")).toMatchObject(DONE);
   await lab.node(away).start();
   expect(await allKnow(lab, ["master", "cluster1", "sixth"])).toHaveLength(3);
