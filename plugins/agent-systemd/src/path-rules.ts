@@ -19,7 +19,7 @@ export function pathsIn(text: string): readonly string[] {
   const code = text.replaceAll(/(?:^[ \t]*(?:;|\/\/)|(?:^|\s)#).*/gm, "");
   const paths = [...code.matchAll(QUOTED), ...code.matchAll(WORD)].flatMap(([path, end]) => {
     if (end === "") return resolve(path);
-    return end === "*" ? dirname(path) : [];
+    return end === "*" && !basename(path).includes(" ") ? dirname(path) : [];
   });
   return [...new Set(paths)];
 }

@@ -20,6 +20,7 @@ it.each<[string, readonly string[]]>([
     ["/etc/x/a b.conf", "/etc/old site", "/etc/x/a", "/etc/old"],
   ],
   ['include "/etc/x/(old).conf" /etc/y/[ab].conf', ["/etc/x/(old).conf", "/etc/y"]],
+  ['run "/etc/x/tool --match *"', ["/etc/x/tool"]],
   ["<Directory /var/www/>", ["/var/www"]],
   ["# /etc/a\n  ; /etc/b\n// /etc/c\nport 1 # /etc/d", []],
   ["url http://host/etc/a $root/etc/b /etc/c/${name}.pem", []],
