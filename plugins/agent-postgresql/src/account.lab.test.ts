@@ -13,6 +13,7 @@ import { Archive } from "./archive.js";
 import { identityOf, kept, makeRoom } from "./data-directory.js";
 import { canTakeFromBoot, setStartedAtBoot } from "./debian.js";
 import { Installation, pathsOf } from "./installation.js";
+import { PostgresqlAgent } from "./postgresql-agent.js";
 import { findPostmaster, launch, type Postmaster, shutDown } from "./postmaster.js";
 import { Session } from "./session.js";
 import { preparePassword, writeRole } from "./settings.js";
@@ -70,6 +71,15 @@ describe.runIf(process.getuid?.() === 0 && fs.statSync("/").uid === 0)("the acco
     await new Archive(here).flush(signal);
     expect(shell("cat own/started own/data/archived")).toBe("it's $a\nit's $a");
     expect(fs.existsSync(`${root}/own/ran`)).toBe(false);
+  });
+
+  it.fails("has an hba_file elsewhere kept equal (known fault: only its directory is)", async () => {
+    fs.writeFileSync(`${root}/bin/postgres`, `#!/bin/sh\necho ${root}/elsewhere/pg_hba.conf`);
+    const agent = new PostgresqlAgent({ ...here.host, processes: new NodeProcesses() });
+    const { data, config, programs, user, passwordFile: password } = here.paths;
+    const parameters = { data, config, programs, user };
+    const needs = await agent.needs({ name: "db", args: [], parameters, parameterFiles: { password } });
+    expect(needs.configuration).toContain(`${root}/elsewhere/pg_hba.conf`);
   });
 
   it("gets nothing of root's files through links", async () => {

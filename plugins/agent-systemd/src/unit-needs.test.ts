@@ -28,6 +28,10 @@ it.each<[string, readonly string[]]>([
   expect(pathsIn(text)).toEqual(paths);
 });
 
+it.fails("takes no part of a quoted path (known fault: it may be a command, so its words count)", () => {
+  expect(pathsIn('include "/etc/old site/a.conf"')).not.toContain("/etc/old");
+});
+
 it.each([
   ["/etc/shop", "configuration"],
   ["/opt/shop/config.yaml", "configuration"],

@@ -122,5 +122,12 @@ describeInterop("changes to the list of nodes", () => {
     },
   );
 
+  it("stay when Systole returns during heartbeat's takeover", async () => {
+    expect(await lab.node(SYSTOLE).stop(60_000)).toBe(0);
+    await lab.node(SYSTOLE).start();
+    expect(await allKnow(lab, ["master", "cluster1"])).toHaveLength(2);
+    expect(await settledOn(lab, "master")).toBe("master");
+  });
+
   afterAll(() => lab.close());
 });

@@ -187,6 +187,10 @@ describe("systole.yaml", () => {
     expect(Object.keys(settings.groups ?? {})).toEqual([name]);
   });
 
+  it.fails("refuses a group that is called __proto__ (known fault: `byName` drops it)", () => {
+    expect(problemsOf("groups: { __proto__: { resources: [a] } }")).toHaveLength(1);
+  });
+
   it.each(["defaults: []", "groups: []", "resources: { a: { arguments: [.inf] } }"])("refuses %s", (text) => {
     expect(problemsOf(text)).toEqual([expect.stringContaining("yaml.invalid-value")]);
   });
