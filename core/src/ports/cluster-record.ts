@@ -86,6 +86,8 @@ export interface AgreementView {
   readonly why?: string;
   /** Nodes and witnesses. Empty with `merge`. */
   readonly voters: readonly string[];
+  /** Grows when consensus begins, and when the record goes on without a majority of its voters, whose last changes it may lack. Absent: 0. */
+  readonly era?: number;
   /** The node that writes the record. Absent: this node cannot have it changed now. */
   readonly leader?: string;
   /** A problem that an operator must solve, as a sentence. Absent: none. */

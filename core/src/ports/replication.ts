@@ -6,13 +6,13 @@ export interface CopySource {
   readonly node: string;
   /** One for each network of the nodes. The name of the node, if the configuration has none. */
   readonly addresses: readonly string[];
-  /** The name of this node, by which a primary must know its standby. */
+  /** The name by which a primary must know this standby: that of its node, or `NODE/ID` with its `copyId`. */
   readonly self: string;
   /** Changes with each promotion. */
   readonly term: number;
 }
 
-/** The primary acknowledges a write only when `count` of `nodes` have it on disk. Both are 0 if it waits for none. */
+/** The primary acknowledges a write only when `count` of `nodes` have it on disk. Both are 0 if it waits for none. See `CopySource.self` for the names. */
 export interface Confirmers {
   readonly nodes: readonly string[];
   readonly count: number;
@@ -25,8 +25,10 @@ export interface CopyState {
   readonly pid?: number;
   /** With `stopped`: why it has ended. With `starting` or `silent`: what it says or does. */
   readonly reason?: string;
-  /** The same in all copies of one database. Absent: there is no data. */
+  /** The same in all copies of one database. Absent: there is no complete data. */
   readonly identity?: string;
+  /** Up to 8 letters or digits, kept inside the data. A copy, a rewind and a restored backup each have a new one. Absent: the node stands for its copy. */
+  readonly copyId?: string;
   /** Users have stored something. Needed only while the server is `stopped` or `unmanaged`. */
   readonly isUsed?: boolean;
   /** The server accepts writes, or would if it were started by hand. */
@@ -35,13 +37,23 @@ export interface CopyState {
   readonly position?: number;
   /** Of a standby without a source: it receives and confirms nothing any more, and has applied all that it has received. */
   readonly isDrained?: boolean;
+  /** Of a standby that receives and confirms nothing any more: the end of what it has received, applied or not. */
+  readonly receivedUpTo?: number;
+  /** Of a standby: when the last write that it has applied was made, in milliseconds since 1970. */
+  readonly latestWriteMs?: number;
+  /** Why it has written or applied nothing since it was last inspected, although it has tried. Waiting for another copy does not count. */
+  readonly stall?: string;
   /** Of a standby: no other can stream from it before it is promoted. */
   readonly isClosed?: boolean;
   /** Of a standby: why only a new copy helps, although its source answers. */
   readonly cannotFollow?: string;
   /** Of a primary: the standbys that have caught up and stream, each with the bytes that it has not applied yet. */
   readonly followers?: Readonly<Record<string, number>>;
-  /** Of a primary: those in force. */
+  /** Those of `followers` that lack some of the log, and have confirmed nothing for seconds. */
+  readonly stuckFollowers?: readonly string[];
+  /** Of a primary: a write has waited for its standbys since it was last inspected. */
+  readonly awaitsConfirmation?: boolean;
+  /** Of a primary: the confirmers in force. */
   readonly confirmers?: Confirmers;
   /** Of a recovery, rewind or copy, from 0 to 1. */
   readonly progress?: number;
@@ -108,6 +120,8 @@ export interface ReplicaView {
   readonly position?: number;
   /** Of a standby that streams: how much it has not applied yet. */
   readonly lagBytes?: number;
+  /** While there is no primary: when the last write that it has was made, in milliseconds since 1970. */
+  readonly latestWriteMs?: number;
   /** Commits wait for it, or for another such copy. */
   readonly isSynchronous: boolean;
   /** Its data is a copy of the latest primary's, although it may be behind. */
@@ -125,6 +139,8 @@ export interface ReplicationView {
   readonly term: number;
   /** The node whose copy accepts writes. Absent: none. */
   readonly primary?: string;
+  /** Why the primary acknowledges no write, as a sentence. */
+  readonly outage?: string;
   /** False: for lack of a third vote or of fencing, a standby takes over only in a planned move. */
   readonly hasAutomaticFailover: boolean;
   /** Whether a standby would take over by itself and lose nothing, if the primary's machine failed now. */

@@ -274,6 +274,7 @@ export class RecordKeeper {
     const [leader, problem] = [this.writer(), this.problem()];
     return {
       ...consensus.view(),
+      ...(consensus.taken && { era: consensus.taken.era }),
       ...(why && { why }),
       ...(leader && { leader }),
       ...(problem && { problem }),

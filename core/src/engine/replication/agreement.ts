@@ -1,15 +1,51 @@
 // When a ballot or a sync set counts. With consensus that is when the cluster record has it. Without, every node must have it on its disk, which is a
 // quorum that meets any other, so nodes need not agree on which of the two applies. Of two nodes with fencing, one that is fenced is excused.
-import { type Facts, heardPeers, type Peer, type ReplicaStep, save, wait } from "./facts.js";
-import { isSameBallot, isSameLedger, type Ledger, latestOf } from "./sync-set.js";
+import {
+  type Facts,
+  heardPeers,
+  type Memory,
+  type Note,
+  type Peer,
+  type ReplicaStep,
+  save,
+  wait,
+} from "./facts.js";
+import {
+  compareSyncSets,
+  isSameBallot,
+  isSameLedger,
+  type Ledger,
+  latestOf,
+  type SyncSet,
+} from "./sync-set.js";
 
 /** The step that saves what the record or a peer knows better. Undefined: they know nothing new. */
-export function learnStep(facts: Facts): ReplicaStep | undefined {
+export function learnStep(facts: Facts, { cannotSave }: Memory): ReplicaStep | undefined {
   const { note } = facts;
   const latest = latestKnown(facts);
   if (isSameLedger(note, latest)) return undefined;
-  const isSameSet = isSameLedger({ ...note, ballot: latest.ballot }, latest);
-  return save(facts, { ...latest, isCommitted: isSameSet ? note.isCommitted : undefined });
+  if (compareSyncSets(note.syncSet, latest.syncSet) === 0) return save(facts, latest);
+  // For a primary that has recorded that it goes on alone, the disk of a peer does the work of its own.
+  const isOwn = note.ballot.leader === facts.self && isSameBallot(note.ballot, latest.ballot);
+  const isHeld = isOwn && heardPeers(facts).some(({ report }) => isSameLedger(latest, report));
+  return {
+    kind: cannotSave && isHeld && latest.syncSet?.count === 0 ? "remember" : "save",
+    note: { ...note, ...latest, isCommitted: undefined, lastCommitted: undefined },
+  };
+}
+
+/** The part of a note that proposes a sync set. */
+export function proposed(facts: Facts, syncSet: Omit<SyncSet, "wallMs">): Partial<Note> {
+  const { note, hasConsensus, era, wallMs } = facts;
+  return {
+    syncSet: { ...syncSet, wallMs, era: hasConsensus ? era : undefined },
+    isCommitted: undefined,
+    lastCommitted: (isCommitted(facts) ? undefined : note.lastCommitted) ?? note.syncSet,
+  };
+}
+
+export function isCommitted({ note, recorded }: Pick<Facts, "note" | "recorded">): boolean {
+  return note.isCommitted === true || compareSyncSets(note.syncSet, recorded?.syncSet) === 0;
 }
 
 export function latestKnown(facts: Facts): Ledger {

@@ -5,7 +5,9 @@
 // 3. It fetches what the best of them has. All are prefixes of one log, so their positions can be compared.
 // 4. It gives the others a moment to catch up, and proposes a sync set with those that have. primary.ts goes on from there.
 import type { Confirmers } from "../../ports/index.js";
-import { canAgreeWithoutOne, openStep, prepareStep, whyNoElection } from "./agreement.js";
+import { canAgreeWithoutOne, openStep, prepareStep, proposed } from "./agreement.js";
+import { namesOfCopy } from "./copy-names.js";
+import { namesOf, sealable, whyNotElectable, whyUndecided } from "./electable.js";
 import {
   dataOf,
   drainStep,
@@ -15,8 +17,10 @@ import {
   heardPeers,
   isEstablished,
   type Memory,
+  nameOf,
   REPLICATION_LIMITS,
   type ReplicaStep,
+  type Report,
   save,
   sourceOf,
   wait,
@@ -38,36 +42,50 @@ export function electionStep(facts: Facts, syncSet: SyncSet, memory: Memory): Re
   const { self, note, copy } = facts;
   const obstacle = whyNotElectable(facts, syncSet);
   if (!hasOpenBallot(facts)) return obstacle === undefined ? openStep(facts) : wait("waiting", obstacle);
+  if (whyUndecided(facts, syncSet) !== undefined) return wait("waiting", obstacle);
   const before = prepareStep(facts) ?? (isSealed(facts, memory) ? undefined : drainStep(facts, memory));
   if (before !== undefined) return before;
   const sealed = heardPeers(facts).filter(
     ({ report }) =>
-      report.isSealed &&
+      (report.isSealed || report.sealedAt !== undefined) &&
       report.data === "current" &&
       isSameBallot(report.ballot, note.ballot) &&
       isSameBallot(report.syncSet, syncSet),
   );
-  if (!covers([self, ...sealed.map(({ name }) => name)], syncSet))
+  if (!covers([...namesOfCopy(self, note.copyId), ...namesOf(sealed)], syncSet))
     return wait("promoting", obstacle ?? "the other copies are being sealed");
   const { position = 0 } = copy;
   const [best] = sealed.toSorted((one, other) => positionOf(other) - positionOf(one));
-  if (best !== undefined && positionOf(best) > position)
-    return (
-      followStep(sourceOf(best, facts), memory) ??
-      wait("promoting", `it fetches the rest of the log from ${best.name}`)
-    );
-  const level = sealed.filter((peer) => positionOf(peer) === position && !peer.report.isLeaving);
+  if (best !== undefined && positionOf(best) > position) return fetchStep(facts, best, memory);
+  const level = sealed.filter(
+    ({ report }) => report.isSealed && report.position === position && !report.isLeaving,
+  );
   return (
     drainStep(facts, memory) ?? gatherStep(facts, level, memory) ?? proposal(facts, syncSet, level, memory)
   );
 }
 
-function gatherStep(facts: Facts, level: readonly HeardPeer[], memory: Memory): ReplicaStep | undefined {
-  const expected = heardPeers(facts).filter(({ report }) => report.isAvailable && !report.isLeaving);
-  const { count } = confirmersAmong(
-    expected.map(({ name }) => name),
-    facts.peers.length + 1,
+function fetchStep(facts: Facts, from: HeardPeer, memory: Memory): ReplicaStep {
+  const [{ position = 0 }, { nowMs }] = [facts.copy, facts];
+  if (fetchingForMs(facts, memory) === undefined) memory.fetching = { position, sinceMs: nowMs };
+  return (
+    followStep(sourceOf(from, facts), memory) ??
+    wait("promoting", `it fetches the rest of the log from ${from.name}`)
   );
+}
+
+export function isFetchStuck(facts: Facts, memory: Memory): boolean {
+  return (fetchingForMs(facts, memory) ?? 0) >= REPLICATION_LIMITS.fetchMs.stuck;
+}
+
+function fetchingForMs({ copy, nowMs }: Facts, { fetching }: Memory): number | undefined {
+  if (fetching === undefined || fetching.position !== copy.position) return undefined;
+  return nowMs - fetching.sinceMs < REPLICATION_LIMITS.fetchMs.retry ? nowMs - fetching.sinceMs : undefined;
+}
+
+function gatherStep(facts: Facts, level: readonly HeardPeer[], memory: Memory): ReplicaStep | undefined {
+  const expected = sealable(facts).filter(({ report }) => !report.isLeaving);
+  const { count } = confirmersAmong(expected.map(nameOf), facts.peers.length + 1);
   memory.completeSinceMs ??= facts.nowMs;
   const isLate = facts.nowMs - memory.completeSinceMs >= REPLICATION_LIMITS.gatherMs;
   return level.length >= count || isLate ? undefined : wait("promoting", "the standbys catch up");
@@ -75,8 +93,8 @@ function gatherStep(facts: Facts, level: readonly HeardPeer[], memory: Memory): 
 
 function proposal(facts: Facts, before: SyncSet, level: readonly HeardPeer[], memory: Memory): ReplicaStep {
   const { note, copy, peers, nowMs } = facts;
-  const names = level.map(({ name }) => name);
-  for (const name of names) memory.streamedAtMs.set(name, nowMs);
+  const names = level.map(nameOf);
+  for (const { name } of level) memory.streamedAtMs.set(name, nowMs);
   const history = [...before.history, { ...note.ballot, start: copy.position ?? 0 }];
   const confirmers = canAgreeWithoutOne(facts) ? confirmersAmong(names, peers.length + 1) : NO_CONFIRMERS;
   return establish(facts, note.ballot, confirmers, history.slice(-REPLICATION_LIMITS.history));
@@ -89,34 +107,31 @@ function establish(
   history: SyncSet["history"],
   isCommitted?: boolean,
 ): ReplicaStep {
-  const {
-    copy: { identity = "" },
-    wallMs,
-  } = facts;
-  const syncSet = { ...ballot, ...confirmers, revision: 0, identity, history, wallMs };
-  return save(facts, { ballot, syncSet, isCommitted, lineage: ballot, follows: undefined });
-}
-
-/** Why an election would not end now, as a sentence. Undefined: it would. */
-export function whyNotElectable(facts: Facts, syncSet: SyncSet): string | undefined {
-  const available = heardPeers(facts).filter(({ report }) => report.isAvailable);
-  const own = dataOf(facts) === "current" ? [facts.self] : [];
-  return whyUncovered([...own, ...available.map(({ name }) => name)], syncSet) ?? whyNoElection(facts);
+  const { identity = "", copyId } = facts.copy;
+  return save(facts, {
+    ...proposed(facts, { ...ballot, ...confirmers, revision: 0, identity, history }),
+    ballot,
+    isCommitted,
+    copyId,
+    lineage: ballot,
+    follows: undefined,
+    replacing: undefined,
+    forks: undefined,
+    // What was before a new history is given up.
+    ...(history.length === 1 && { lastCommitted: undefined }),
+  });
 }
 
 /** Whether the other copies have all writes, and are enough for a primary with its synchronous standbys. */
 export function canElectWithoutSelf(facts: Facts, syncSet: SyncSet): boolean {
-  const names = heardPeers(facts).flatMap(({ name, report }) =>
-    report.isAvailable && !report.isLeaving ? name : [],
-  );
-  return covers(names, syncSet) && names.length > confirmersAmong(names, facts.peers.length + 1).count;
+  const others = sealable(facts).filter(({ report }) => !report.isLeaving);
+  const { count } = confirmersAmong(others.map(nameOf), facts.peers.length + 1);
+  return covers(namesOf(others), syncSet) && others.length > count;
 }
 
-/** Names the copies that are needed besides `available`. Undefined: none is. */
-export function whyUncovered(available: readonly string[], syncSet: SyncSet): string | undefined {
-  if (covers(available, syncSet)) return undefined;
-  const missing = [syncSet.leader, ...syncSet.nodes.filter((node) => !available.includes(node))];
-  return `only ${missing.join(" or ")} may have the latest writes`;
+/** The resource was removed and added again, and none of these copies continues the database of the ledger. */
+export function foundsAnew(copies: readonly Pick<Report, "wasRemoved" | "data">[]): boolean {
+  return copies.some(({ wasRemoved }) => wasRemoved) && copies.every(({ data }) => data !== "current");
 }
 
 /** While no database has been chosen: the only one that was used is taken, or else that of the first node by name. */
@@ -168,5 +183,5 @@ export function isSealed({ note }: Facts, memory: Memory): boolean {
 }
 
 function positionOf({ report }: HeardPeer): number {
-  return report.position ?? 0;
+  return report.sealedAt ?? report.position ?? 0;
 }

@@ -1,5 +1,6 @@
 // What a copy knows when it decides, what it tells the others, and the steps that it can take.
 import type { Confirmers, CopySource, CopyState, ReplicaState } from "../../ports/index.js";
+import { copyName } from "./copy-names.js";
 import { type Ballot, isSameBallot, type Ledger, type SyncSet } from "./sync-set.js";
 
 export const REPLICATION_LIMITS = {
@@ -11,6 +12,10 @@ export const REPLICATION_LIMITS = {
   reconnectMs: 2000,
   /** @limit Databases: Log that a standby has yet to apply. It is not promoted while another copy is ahead by more. */
   nearBytes: 64 * 1024 * 1024,
+  /** @limit Databases: Time without progress of a copy that has work. For a primary the status shows an outage, and a standby is not promoted. */
+  stallMs: 4000,
+  /** A candidate that has fetched nothing for the first time leaves the role to the copy that is ahead, until the second. */
+  fetchMs: { stuck: 5000, retry: 30_000 },
   /** A primary that has lost its role waits so long before it stands again, because the cluster is about to name another node. */
   standBackMs: 3000,
   /** A former primary waits so long with its start while the others elect, because on a shared host it would slow them down. */
@@ -26,19 +31,35 @@ export const REPLICATION_LIMITS = {
 export interface Note extends Ledger {
   /** `syncSet` was committed without the cluster record. */
   readonly isCommitted?: boolean | undefined;
+  /** While `syncSet` is a proposal of this node: the one that others may still go by. */
+  readonly lastCommitted?: SyncSet | undefined;
+  /** The data of which `lineage` and `replacing` speak. Empty: there was none. Absent: it is not known yet. */
+  readonly copyId?: string | undefined;
   /** The log of this copy is a prefix of the log of that primary. Absent: the data is not known to be the cluster's. */
   readonly lineage?: Ballot | undefined;
   /** It is also a prefix of the log of this candidate, and so of its log as primary if it becomes that. */
   readonly follows?: Ballot | undefined;
   /** The data is being replaced, and counts for nothing. */
   readonly replacing?: "rewind" | "copy" | undefined;
+  /** The other nodes that have reported `isForked`. */
+  readonly forks?: readonly string[] | undefined;
+  /** The resource has left the configuration, and has had no primary since. */
+  readonly wasRemoved?: boolean | undefined;
 }
 
 /** `current`: a prefix of the latest primary's log. `earlier`: of an earlier one's. `foreign`: users have stored it, and it is not known to be the cluster's. */
 export type Data = "none" | "unused" | "foreign" | "incomplete" | "earlier" | "current";
 
-/** What a node tells the others. Its ledger is that of its note. */
-export interface Report extends Ledger {
+/** What a node tells the others. It begins with a part of its note. */
+export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemoved"> {
+  /** The name under which it streams. Absent: it runs Systole 1.1. */
+  readonly name?: string | undefined;
+  /** The node remembers no copy of its own: it is new, or has lost its state. */
+  readonly isNew?: boolean | undefined;
+  /** See `isForked`. */
+  readonly isForked?: boolean | undefined;
+  /** Why this primary acknowledges no write. */
+  readonly outage?: string | undefined;
   readonly state: ReplicaState;
   readonly why?: string | undefined;
   readonly progress?: number | undefined;
@@ -46,6 +67,9 @@ export interface Report extends Ledger {
   readonly position?: number | undefined;
   /** Since its promise it has been drained: it confirms nothing for a lower ballot, and `position` includes all that it ever did. */
   readonly isSealed: boolean;
+  /** It is as good as sealed, but still applies its log, which ends here at the latest. */
+  readonly sealedAt?: number | undefined;
+  readonly latestWriteMs?: number | undefined;
   /** Its data is current, and its server runs or is about to. */
   readonly isAvailable: boolean;
   /** Its server has ended, so nothing can be fetched from it. */
@@ -55,6 +79,7 @@ export interface Report extends Ledger {
   readonly mayLead: boolean;
   readonly isClosed?: boolean | undefined;
   readonly followers?: CopyState["followers"] | undefined;
+  readonly stuckFollowers?: readonly string[] | undefined;
   readonly confirmers?: Confirmers | undefined;
   readonly obstacle?: string | undefined;
   readonly restartFor?: string | undefined;
@@ -64,6 +89,7 @@ export interface Peer {
   readonly name: string;
   readonly addresses: readonly string[];
   readonly isAlive: boolean;
+  readonly isMaintained: boolean;
   /** Undefined: it is not heard. A report may be of any age. */
   readonly report: Report | undefined;
   /** This daemon has had its reports until it went silent, and it has been fenced since. */
@@ -76,6 +102,8 @@ export interface Facts {
   readonly peers: readonly Peer[];
   readonly hasConsensus: boolean;
   readonly hasFencing: boolean;
+  /** See `AgreementView.era`. */
+  readonly era: number;
   /** The value in the cluster record, as far as this node has learnt it. */
   readonly recorded: Ledger | undefined;
   readonly note: Note;
@@ -92,6 +120,8 @@ export interface Facts {
 
 export type ReplicaStep =
   | { readonly kind: "save"; readonly note: Note }
+  /** As `save`, but only in memory. */
+  | { readonly kind: "remember"; readonly note: Note }
   /** Compare-and-set against `Facts.recorded`. */
   | { readonly kind: "record"; readonly ledger: Ledger }
   | { readonly kind: "start" | "found" }
@@ -107,11 +137,17 @@ export interface Memory {
   source: CopySource | undefined | "unknown";
   /** See `Report.isSealed`. */
   sealedFor: Ballot | undefined;
+  /** See `Report.sealedAt`. */
+  detachedFor: Ballot | undefined;
+  /** Since when this candidate has tried to fetch the log after `position`. */
+  fetching: { readonly position: number; readonly sinceMs: number } | undefined;
+  /** The last attempt to save the note has failed. */
+  cannotSave: boolean;
   /** Since when this candidate has had every acknowledged write. */
   completeSinceMs: number | undefined;
   /** Those for which `confirm` has last succeeded. */
   confirmed: Confirmers | undefined;
-  /** By standby: when the primary last saw it stream, or began to expect that. */
+  /** By node: when the primary last saw its standby stream, or began to expect that. */
   readonly streamedAtMs: Map<string, number>;
   standsBackUntilMs: number;
   /** The data was prepared by `found`. */
@@ -130,18 +166,21 @@ export function save({ note }: Facts, change: Partial<Note>): ReplicaStep {
   return { kind: "save", note: { ...note, ...change } };
 }
 
-export function dataOf({ self, note: { syncSet, lineage, replacing }, copy }: Facts): Data {
-  if (replacing !== undefined) return "incomplete";
+export function dataOf({ self, note: { syncSet, lineage, replacing, copyId }, copy }: Facts): Data {
+  const isOther = copy.copyId !== undefined && copyId !== undefined && copy.copyId !== copyId;
+  // A rewind or copy makes a standby, so an operator has put any other data there.
+  if (replacing !== undefined && !(isOther && copy.isPrimary === true)) return "incomplete";
   if (copy.identity === undefined) return "none";
   // A copy that was promoted by hand has a log of its own.
   const isKnown =
-    copy.identity === syncSet?.identity && (copy.isPrimary !== true || lineage?.leader === self);
+    copy.identity === syncSet?.identity && !isOther && (copy.isPrimary !== true || lineage?.leader === self);
   if (lineage === undefined || !isKnown) return copy.isUsed === false ? "unused" : "foreign";
   return isSameBallot(lineage, syncSet) ? "current" : "earlier";
 }
 
+/** An agent that has ids gives one only to complete data. */
 export function hasWholeData({ note, copy }: Facts): boolean {
-  return note.replacing === undefined && copy.identity !== undefined;
+  return copy.identity !== undefined && (note.replacing === undefined || copy.copyId !== undefined);
 }
 
 export type HeardPeer = Peer & { readonly report: Report };
@@ -159,8 +198,22 @@ export function livePrimary(facts: Pick<Facts, "peers" | "note">): HeardPeer | u
   );
 }
 
-export function sourceOf({ name, addresses }: Peer, { self, note }: Facts): CopySource {
-  return { node: name, addresses: addresses.length > 0 ? addresses : [name], self, term: note.ballot.term };
+/** The name under which this copy streams. */
+export function ownName(facts: Facts): string {
+  const { self, note } = facts;
+  return heardPeers(facts).some(({ report }) => report.name === undefined)
+    ? self
+    : copyName(self, note.copyId);
+}
+
+/** The name under which the copy of a peer streams. */
+export function nameOf({ name, report }: Peer): string {
+  return report?.name ?? name;
+}
+
+export function sourceOf({ name, addresses }: Peer, facts: Facts): CopySource {
+  const [self, { term }] = [ownName(facts), facts.note.ballot];
+  return { node: name, addresses: addresses.length > 0 ? addresses : [name], self, term };
 }
 
 /** The step that sets the source of the standby. Undefined: it has that one. */

@@ -4,11 +4,16 @@
 // 2. They are put in force, and get all that was acknowledged before.
 // 3. The sync set says so.
 import type { Confirmers } from "../../ports/index.js";
-import { canAgreeWithoutOne, commitStep } from "./agreement.js";
+import { canAgreeWithoutOne, commitStep, proposed } from "./agreement.js";
+import { confirmerOn } from "./copy-names.js";
+import { isOfFormerEra, namesOf, sealable, whyUndecided } from "./electable.js";
 import {
   drainStep,
   type Facts,
+  type HeardPeer,
   type Memory,
+  nameOf,
+  type Note,
   type Peer,
   REPLICATION_LIMITS,
   type ReplicaStep,
@@ -17,9 +22,11 @@ import {
 } from "./facts.js";
 import {
   confirmersAmong,
+  covers,
   implies,
   isSameBallot,
   isSameConfirmers,
+  isSameLedger,
   NO_CONFIRMERS,
   type SyncSet,
   weakerThan,
@@ -27,36 +34,90 @@ import {
 
 /** For the leader of an established ballot, whose server is running. */
 export function primaryStep(facts: Facts, syncSet: SyncSet, memory: Memory): ReplicaStep {
-  const { copy, peers, wallMs } = facts;
+  const { copy } = facts;
   const committing = commitStep(facts);
   if (committing !== undefined) return committing;
-  const names = peers.filter((peer) => shouldConfirm(peer, facts, memory)).map(({ name }) => name);
-  const wanted = confirmersAmong(names, peers.length + 1);
-  const propose = (confirmers: Confirmers): ReplicaStep =>
-    save(facts, {
-      syncSet: { ...syncSet, ...confirmers, revision: syncSet.revision + 1, wallMs },
-      isCommitted: undefined,
-    });
+  const wanted = wantedConfirmers(facts, memory);
   if (copy.isPrimary !== true) {
     const { nodes, count } = syncSet;
     return drainStep(facts, memory) ?? { kind: "lead", confirmers: count > 0 ? { nodes, count } : wanted };
   }
-  if (!implies(wanted, syncSet)) return propose(weakerThan(wanted, syncSet));
+  if (!implies(wanted, syncSet))
+    return unsavedStep(facts, syncSet, memory) ?? revise(facts, syncSet, weakerThan(wanted, syncSet));
   if (!isSameConfirmers(memory.confirmed, wanted) || !isSameConfirmers(copy.confirmers, wanted))
     return { kind: "confirm", confirmers: wanted };
   // Where no standby takes over by itself, stating nothing lets the primary go on without asking anybody.
   const stated = canAgreeWithoutOne(facts) ? wanted : NO_CONFIRMERS;
-  return isSameConfirmers(syncSet, stated) ? wait("primary") : propose(stated);
+  const lacksEra = isOfFormerEra(syncSet, facts) || (facts.hasConsensus && syncSet.era === undefined);
+  return isSameConfirmers(syncSet, stated) && !lacksEra ? wait("primary") : revise(facts, syncSet, stated);
+}
+
+export function revise(facts: Facts, syncSet: SyncSet, confirmers: Confirmers): ReplicaStep {
+  return save(facts, revision(facts, syncSet, confirmers));
+}
+
+function revision(facts: Facts, syncSet: SyncSet, confirmers: Confirmers): Partial<Note> {
+  return proposed(facts, { ...syncSet, ...confirmers, revision: syncSet.revision + 1 });
+}
+
+/** A primary that cannot save may forget its proposal. So it proposes the one that is always true, which states no standby. */
+function unsavedStep(facts: Facts, before: SyncSet, { cannotSave }: Memory): ReplicaStep | undefined {
+  const { note, recorded, hasConsensus } = facts;
+  if (!cannotSave || !hasConsensus || !isSameLedger(note, recorded)) return undefined;
+  const { syncSet } = revision(facts, before, NO_CONFIRMERS);
+  return { kind: "record", ledger: { ballot: note.ballot, syncSet } };
+}
+
+/** For a primary that hangs, and so will not be sealed: states the standbys that it has so far only enforced. Undefined: there are none. */
+export function handOverStep(facts: Facts, { confirmed, cannotSave }: Memory): ReplicaStep | undefined {
+  const { syncSet } = facts.note;
+  const isUnstated = syncSet?.count === 0 && confirmed !== undefined && confirmed.count > 0;
+  return isUnstated && !cannotSave && !canAgreeWithoutOne(facts)
+    ? revise(facts, syncSet, confirmed)
+    : undefined;
+}
+
+/** Whether a standby could be elected without this primary's copy. */
+export function hasSuccessor(facts: Facts, { confirmed }: Memory): boolean {
+  const [{ syncSet }, others] = [facts.note, sealable(facts)];
+  if (syncSet === undefined || !others.some(({ report }) => report.mayLead)) return false;
+  return covers(namesOf(others), canAgreeWithoutOne(facts) ? syncSet : { ...syncSet, ...confirmed });
+}
+
+/** The leader of a ballot is promoted once. Only where no other copy can have been elected does it go on with the same one after a restart. */
+export function mayResume(facts: Facts, syncSet: SyncSet, memory: Memory): boolean {
+  const { note, copy, hasConsensus } = facts;
+  if (whyUndecided(facts, syncSet) !== undefined) return false;
+  if (isSameBallot(memory.sealedFor, note.ballot) && memory.completeSinceMs !== undefined) return true;
+  // A standby is ahead only if this data has gone back, as to a snapshot. An election fetches the rest.
+  const isAhead = ({ report }: HeardPeer): boolean =>
+    isSameBallot(report.syncSet, syncSet) && (report.position ?? 0) > (copy.position ?? 0);
+  if (copy.isDrained === true && sealable(facts).some(isAhead)) return false;
+  return !hasConsensus && syncSet.count === 0 && note.isCommitted === true;
 }
 
 /** Notes which standbys stream. One that is in force stays so while it does, whatever its daemon has said so far. */
-export function noteFollowers({ copy, note, peers, nowMs }: Facts, memory: Memory): void {
-  for (const { name, report } of peers) {
-    const isInForce = copy.confirmers?.nodes.includes(name) === true;
+export function noteFollowers(facts: Facts, memory: Memory): void {
+  const { copy, note, peers, nowMs } = facts;
+  for (const peer of peers) {
+    const [{ name: node, report }, name] = [peer, standbyOn(peer, facts)];
+    const isInForce = confirmerOn(node, copy.confirmers) !== undefined;
     const isKnown = report?.data === "current" && isSameBallot(report.syncSet, note.ballot);
     const streams = copy.followers?.[name] !== undefined && (isInForce || isKnown);
-    if (streams || (isInForce && !memory.streamedAtMs.has(name))) memory.streamedAtMs.set(name, nowMs);
+    if (streams || (isInForce && !memory.streamedAtMs.has(node))) memory.streamedAtMs.set(node, nowMs);
   }
+}
+
+/** A copy in maintenance would not be sealed, so it confirms only if no other does. */
+function wantedConfirmers(facts: Facts, memory: Memory): Confirmers {
+  const all = facts.peers.filter((peer) => shouldConfirm(peer, facts, memory));
+  const managed = all.filter(({ isMaintained }) => !isMaintained);
+  const names = (managed.length > 0 ? managed : all).map((peer) => standbyOn(peer, facts));
+  return confirmersAmong(names, facts.peers.length + 1);
+}
+
+function standbyOn(peer: Peer, { copy }: Facts): string {
+  return (peer.report ? undefined : confirmerOn(peer.name, copy.confirmers)) ?? nameOf(peer);
 }
 
 function shouldConfirm({ name, isAlive, report }: Peer, { nowMs }: Facts, memory: Memory): boolean {

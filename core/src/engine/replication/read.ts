@@ -26,10 +26,12 @@ const syncSet = fields<SyncSet>({
   ...CONFIRMERS,
   revision: count,
   identity: text,
+  era: maybe(count),
   history,
   wallMs: time,
 });
 const LEDGER = { ballot, syncSet: maybe(syncSet) };
+const NOTED = { ...LEDGER, copyId: maybe(text), forks: maybe(listOf(name)), wasRemoved: maybe(flag) };
 
 function fromJson<Value>(read: Read<Value>): (written: string | undefined) => Value | undefined {
   return (written) => (written === undefined ? undefined : ifValid(read, parsedJson(written)));
@@ -39,8 +41,9 @@ export const readLedger = fromJson(fields<Ledger>(LEDGER));
 
 export const readNote = fromJson(
   fields<Note>({
-    ...LEDGER,
+    ...NOTED,
     isCommitted: flag,
+    lastCommitted: maybe(syncSet),
     lineage: maybe(ballot),
     follows: maybe(ballot),
     replacing: maybe(oneOf("rewind", "copy")),
@@ -49,7 +52,11 @@ export const readNote = fromJson(
 
 export const readReport = fromJson(
   fields<Report>({
-    ...LEDGER,
+    ...NOTED,
+    name: maybe(name),
+    isNew: flag,
+    isForked: flag,
+    outage: maybe(text),
     // A later version may know further states.
     state: text as Read<ReplicaState>,
     why: maybe(text),
@@ -57,12 +64,15 @@ export const readReport = fromJson(
     data: oneOf("none", "unused", "foreign", "incomplete", "earlier", "current"),
     position: maybe(count),
     isSealed: flag,
+    sealedAt: maybe(count),
+    latestWriteMs: maybe(time),
     isAvailable: flag,
     isStopped: flag,
     isLeaving: flag,
     mayLead: flag,
     isClosed: flag,
     followers: maybe(mapOf(count)),
+    stuckFollowers: maybe(listOf(name)),
     confirmers: maybe(fields<Confirmers>(CONFIRMERS)),
     obstacle: maybe(text),
     restartFor: maybe(text),

@@ -16,17 +16,17 @@
 // 2. A server is promoted only under a committed sync set of its own, and every start is a start as a standby.
 // 3. A copy that is sealed for a ballot never confirms a write of a lower one.
 // 4. A copy that counts is a prefix of the log of its `lineage`. Data is replaced only while the sync set does not count on it.
+// 5. No election ends while a fork is known, or while a later sync set may have been lost. Only a forced promotion gives up a write.
 import type { ReplicaState } from "../../ports/index.js";
-import { LIMITS } from "../limits.js";
 import { latestKnown, learnStep } from "./agreement.js";
+import { isOfFormerEra, mayHaveGoneOn } from "./electable.js";
 import {
   canElectWithoutSelf,
   electionStep,
   forcedStep,
   foundingStep,
-  hasOpenBallot,
+  foundsAnew,
   isSealed,
-  whyNotElectable,
 } from "./election.js";
 import {
   dataOf,
@@ -37,13 +37,17 @@ import {
   livePrimary,
   type Memory,
   type Note,
+  ownName,
   REPLICATION_LIMITS,
   type ReplicaStep,
   type Report,
   wait,
 } from "./facts.js";
 import { Failures } from "./failures.js";
-import { noteFollowers, primaryStep } from "./primary.js";
+import { givesWay, isFit } from "./fitness.js";
+import { isForked, noteStep } from "./own-data.js";
+import { handOverStep, hasSuccessor, mayResume, noteFollowers, primaryStep } from "./primary.js";
+import { Stall, whyStalled, whyUnconfirmed } from "./stall.js";
 import { catchUpStep, replaceStep, standbyStep } from "./standby.js";
 import { type Ballot, isSameBallot, type SyncSet } from "./sync-set.js";
 
@@ -61,6 +65,9 @@ export class Replica {
   private readonly memory: Memory = {
     source: "unknown",
     sealedFor: undefined,
+    detachedFor: undefined,
+    fetching: undefined,
+    cannotSave: false,
     completeSinceMs: undefined,
     confirmed: undefined,
     streamedAtMs: new Map(),
@@ -74,7 +81,10 @@ export class Replica {
   /** The server, or a rewind or copy, was started and not stopped. */
   private mayRun = false;
   private expectsServer = false;
-  private silentSinceMs: number | undefined;
+  private readonly stall = new Stall();
+  private readonly unconfirmed = new Stall();
+  /** An urgent stop was decided, and the copy has not been at rest since. */
+  private isEnding = false;
   private stoppedSinceMs: number | undefined;
   /** The ballot in which a write was confirmed since the promotion. */
   private serves: Ballot | undefined;
@@ -99,11 +109,12 @@ export class Replica {
     const { memory } = this;
     const hasEnded = this.expectsServer && copy.server === "stopped" && !facts.isMaintained;
     this.expectsServer = copy.server !== "stopped" && copy.server !== "unmanaged";
-    this.silentSinceMs = copy.server === "silent" ? (this.silentSinceMs ?? nowMs) : undefined;
+    this.isEnding = false;
     this.stoppedSinceMs = copy.server === "stopped" ? (this.stoppedSinceMs ?? nowMs) : undefined;
     if (!this.expectsServer) this.forgetServer(nowMs);
     if (copy.server === "running") this.failures.succeeded("start");
     if (copy.isDrained === true && memory.source === undefined) memory.sealedFor = note.ballot;
+    if (copy.receivedUpTo !== undefined && memory.source === undefined) memory.detachedFor = note.ballot;
     if (!hasEnded) return undefined;
     const reason = copy.reason ?? "it is not running any more";
     this.failures.note("start", `its server has ended: ${reason}`, nowMs);
@@ -116,12 +127,21 @@ export class Replica {
   }
 
   next(facts: Facts): ReplicaStep {
+    const [{ stall }, { nowMs }] = [this, facts];
+    stall.note(
+      this.isEnding ? (stall.reason(nowMs) ?? "its server cannot be stopped") : whyStalled(facts),
+      nowMs,
+    );
+    this.unconfirmed.note(whyUnconfirmed(facts), nowMs);
     noteFollowers(facts, this.memory);
     if (facts.wish !== "primary") this.memory.standsBackUntilMs = -Infinity;
     const step = this.decide(facts);
+    this.isEnding ||= step.kind === "stop" && step.urgent;
+    // The step before may hang too, so that the stop never begins.
+    if (this.isEnding) this.forgetServer(nowMs);
     const state = step.kind === "wait" ? step.state : STATES[step.kind];
     if (state !== undefined) this.shown = { state, why: step.kind === "wait" ? step.why : undefined };
-    return this.failures.isHeld(step.kind, facts.nowMs) ? wait("failed") : step;
+    return this.failures.isHeld(step.kind, nowMs) ? wait("failed") : step;
   }
 
   /** Whether a step under way must be aborted, because `next` has returned another. */
@@ -177,6 +197,7 @@ export class Replica {
 
   private saved(before: Note, note: Note): void {
     const { memory } = this;
+    memory.cannotSave = false;
     if (note.replacing !== before.replacing) memory.replaced = undefined;
     if (!isSameBallot(note.ballot, before.ballot)) memory.completeSinceMs = undefined;
     const isFounded = memory.isFounded && note.lineage !== before.lineage;
@@ -185,37 +206,66 @@ export class Replica {
   }
 
   failed({ kind }: ReplicaStep, reason: string, nowMs: number): void {
+    this.memory.cannotSave ||= kind === "save";
     this.failures.note(kind, reason, nowMs);
   }
 
   report(facts: Facts): Report {
-    const { note, copy, wish, nowMs } = facts;
-    const [data, failure] = [dataOf(facts), this.failures.reason(nowMs)];
-    const isPrimary = this.isServing(facts);
-    const shown = isPrimary
-      ? { state: "primary" as const }
-      : failure === undefined
-        ? this.shown
-        : { state: "failed" as const, why: failure };
-    const { position, progress, obstacle, restartFor, isClosed, followers, confirmers } = copy;
-    const isAvailable = data === "current" && wish !== "stopped" && (isPrimary || failure === undefined);
+    const { note, copy, wish } = facts;
+    const { memory } = this;
+    const [data, isPrimary] = [dataOf(facts), this.isServing(facts)];
+    const failure = isPrimary ? undefined : this.whyFailed(facts);
+    const { ballot, syncSet, copyId, forks, wasRemoved } = note;
+    const { position, progress, obstacle, restartFor, isClosed } = copy;
+    const isAvailable = data === "current" && wish !== "stopped" && failure === undefined;
+    const isOffered = isAvailable && wish !== "leaving" && !givesWay(facts);
+    const isApplying = !isSealed(facts, memory) && isSameBallot(memory.detachedFor, ballot);
     return {
-      ballot: note.ballot,
-      syncSet: note.syncSet,
-      ...shown,
+      ballot,
+      syncSet,
+      copyId,
+      forks,
+      wasRemoved,
+      name: ownName(facts),
+      ...(note.lineage === undefined && copyId === undefined && { isNew: true }),
+      ...(isForked(facts) && { isForked: true }),
+      ...(failure === undefined ? this.shown : { state: "failed", why: failure }),
       data,
-      isSealed: isSealed(facts, this.memory) && copy.server === "running",
+      isSealed: isSealed(facts, memory) && copy.server === "running",
+      ...(isApplying && copy.server === "running" && { sealedAt: copy.receivedUpTo }),
       isAvailable,
       ...(copy.server === "stopped" && { isStopped: true }),
       isLeaving: wish === "leaving" || wish === "stopped",
-      mayLead: isAvailable && wish !== "leaving" && (isPrimary || this.isFit(facts)) && !givesWay(facts),
+      mayLead: isOffered && (isPrimary || (this.shown.state !== "stopping" && isFit(facts, memory))),
       position,
       progress,
       obstacle,
       restartFor,
       isClosed,
-      ...(isPrimary && { followers, confirmers }),
+      ...(livePrimary(facts) === undefined && { latestWriteMs: copy.latestWriteMs }),
+      ...(isPrimary && this.ofPrimary(facts)),
     };
+  }
+
+  private ofPrimary({ copy, nowMs }: Facts): Partial<Report> & Pick<Report, "state"> {
+    const { followers, stuckFollowers, confirmers = this.memory.confirmed } = copy;
+    const [waits, failure] = [this.unconfirmed.reason(nowMs), this.failures.reason(nowMs)];
+    const outage =
+      this.stall.reason(nowMs) ??
+      (waits && failure ? `${waits}, and it cannot go on alone: ${failure}` : waits);
+    return { state: "primary", why: undefined, followers, stuckFollowers, confirmers, outage };
+  }
+
+  /** An election has more patience with a slow standby than a primary has. */
+  private whyFailed(facts: Facts): string | undefined {
+    const { nowMs } = facts;
+    const counts = this.isEnding || this.stall.isOverdue(nowMs) || livePrimary(facts) !== undefined;
+    return (counts ? this.stall.reason(nowMs) : undefined) ?? this.failures.reason(nowMs);
+  }
+
+  /** What a copy still saves while a step of its agent hangs, because the others may need its agreement. */
+  noteBesideStep(facts: Facts): ReplicaStep | undefined {
+    return this.stall.reason(facts.nowMs) === undefined ? undefined : learnStep(facts, this.memory);
   }
 
   /** The server is the primary, and a write has been confirmed since. */
@@ -226,13 +276,19 @@ export class Replica {
   private decide(facts: Facts): ReplicaStep {
     const { self, note, wish } = facts;
     const { memory } = this;
-    const step = (facts.isMaintained ? undefined : this.stopStep(facts)) ?? learnStep(facts);
+    const step =
+      (facts.isMaintained ? undefined : this.stopStep(facts)) ??
+      learnStep(facts, memory) ??
+      (this.failures.isHeld("save", facts.nowMs) && this.isServing(facts)
+        ? undefined
+        : noteStep(facts, this.isServing(facts)));
     if (step !== undefined) return step;
     if (facts.isMaintained && !this.isServing(facts)) return wait("waiting", "it is in maintenance");
     if (memory.order === "promote" && hasWholeData(facts)) return forcedStep(facts, memory);
     if (wish === "stopped") return wait("stopped");
     const { syncSet } = note;
-    if (syncSet === undefined) return foundingStep(facts, memory);
+    const copies = [{ ...note, data: dataOf(facts) }, ...heardPeers(facts).map(({ report }) => report)];
+    if (syncSet === undefined || foundsAnew(copies)) return foundingStep(facts, memory);
     const before = replaceStep(facts, syncSet, memory) ?? this.serverStep(facts, syncSet);
     if (before !== undefined) return before;
     if (dataOf(facts) === "earlier") return catchUpStep(facts, syncSet, memory);
@@ -242,21 +298,29 @@ export class Replica {
       return isOpen ? primaryStep(facts, syncSet, memory) : wait("recovering", facts.copy.reason);
     if (!isOpen || wish !== "primary" || facts.nowMs < memory.standsBackUntilMs)
       return standbyStep(facts, memory);
-    return isLeader && this.mayResume(facts, syncSet)
+    return isLeader && mayResume(facts, syncSet, memory)
       ? primaryStep(facts, syncSet, memory)
       : electionStep(facts, syncSet, memory);
   }
 
   private stopStep(facts: Facts): ReplicaStep | undefined {
-    const { self, copy, note, wish, isUrgent, nowMs } = facts;
+    const { copy, note, wish, isUrgent, nowMs } = facts;
+    const { memory, stall } = this;
     const runs = copy.server !== "stopped" && copy.server !== "unmanaged";
-    const isDeposed = !isSameBallot(latestKnown(facts).ballot, note.lineage) || note.lineage?.leader !== self;
-    const hangs = nowMs - (this.silentSinceMs ?? nowMs) >= LIMITS.graceMs;
-    if (wish === "stopped" && (runs || this.mayRun || copy.progress !== undefined))
-      return { kind: "stop", urgent: isUrgent };
+    const isStalled = stall.reason(nowMs) !== undefined;
+    const stop = (urgent: boolean): ReplicaStep =>
+      (isStalled && this.isServing(facts) ? handOverStep(facts, memory) : undefined) ?? {
+        kind: "stop",
+        urgent: urgent || isStalled,
+      };
+    if (wish === "stopped" && (runs || this.mayRun || copy.progress !== undefined)) return stop(isUrgent);
     if (!runs || note.replacing !== undefined) return undefined;
-    if (hangs || (copy.isPrimary === true && isDeposed)) return { kind: "stop", urgent: true };
-    return copy.isPrimary === true && wish !== "primary" ? { kind: "stop", urgent: isUrgent } : undefined;
+    // A restart may mend a server, but not its disk.
+    const helps = (): boolean =>
+      copy.server === "silent" || (copy.isPrimary === true && hasSuccessor(facts, memory));
+    if (stall.isOverdue(nowMs) && helps()) return stop(true);
+    if (copy.isPrimary !== true) return undefined;
+    return isDeposed(facts) ? stop(true) : wish === "primary" ? undefined : stop(isUrgent);
   }
 
   /** The step towards a server of this agent. Undefined: there is one. */
@@ -273,42 +337,23 @@ export class Replica {
       : { kind: "start" };
   }
 
-  /** The leader of a ballot is promoted once. Only where no other copy can have been elected does it go on with the same one after a restart. */
-  private mayResume({ note, hasConsensus }: Facts, syncSet: SyncSet): boolean {
-    const isFresh =
-      isSameBallot(this.memory.sealedFor, note.ballot) && this.memory.completeSinceMs !== undefined;
-    return isFresh || (!hasConsensus && syncSet.count === 0 && note.isCommitted === true);
-  }
-
-  /** Whether this standby could be promoted soon. */
-  private isFit(facts: Facts): boolean {
-    const { self, note, copy, wish } = facts;
-    if (note.syncSet === undefined || copy.server !== "running" || this.shown.state === "stopping")
-      return false;
-    const primary = livePrimary(facts);
-    if (primary !== undefined)
-      return (primary.report.followers?.[self] ?? Infinity) <= REPLICATION_LIMITS.nearBytes;
-    const isLeader = isEstablished(note) && note.ballot.leader === self;
-    if (isLeader && (copy.isPrimary === true || this.mayResume(facts, note.syncSet))) return true;
-    // A candidate goes on fetching however far it is behind.
-    const nearBytes = wish === "primary" && hasOpenBallot(facts) ? Infinity : REPLICATION_LIMITS.nearBytes;
-    const isOutOfReach = ({ isAvailable, isClosed, position = 0 }: Report): boolean =>
-      isAvailable && position - (copy.position ?? 0) > (isClosed === true ? 0 : nearBytes);
-    return (
-      !heardPeers(facts).some(({ report }) => isOutOfReach(report)) &&
-      whyNotElectable(facts, note.syncSet) === undefined
-    );
-  }
-
   private forgetServer(nowMs: number): void {
     const { memory } = this;
     if (this.serves !== undefined) memory.standsBackUntilMs = nowMs + REPLICATION_LIMITS.standBackMs;
-    this.serves = memory.sealedFor = memory.completeSinceMs = memory.confirmed = undefined;
+    this.serves =
+      memory.sealedFor =
+      memory.detachedFor =
+      memory.completeSinceMs =
+      memory.confirmed =
+        undefined;
     memory.source = "unknown";
   }
 }
 
-function givesWay(facts: Facts): boolean {
-  const isBetter = ({ mayLead, obstacle }: Report): boolean => mayLead && obstacle === undefined;
-  return facts.copy.obstacle !== undefined && heardPeers(facts).some(({ report }) => isBetter(report));
+/** Another copy is being elected, or may have been. */
+function isDeposed(facts: Facts): boolean {
+  const { lineage, syncSet } = facts.note;
+  if (syncSet === undefined || lineage?.leader !== facts.self) return true;
+  if (!isSameBallot(latestKnown(facts).ballot, lineage)) return true;
+  return isOfFormerEra(syncSet, facts) && mayHaveGoneOn(facts, syncSet).length > 0;
 }

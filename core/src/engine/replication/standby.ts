@@ -1,5 +1,6 @@
 // What a copy does that is not to be the primary: it finds out whether its log is part of the present one, is rewound or copied if not, seals itself
 // for each new ballot, and follows.
+import { confirmerOn } from "./copy-names.js";
 import { isSealed } from "./election.js";
 import {
   dataOf,
@@ -10,6 +11,7 @@ import {
   isEstablished,
   livePrimary,
   type Memory,
+  ownName,
   type ReplicaStep,
   save,
   sourceOf,
@@ -18,6 +20,8 @@ import {
 import { ballotOf, forkOf, isSameBallot, type SyncSet } from "./sync-set.js";
 
 const NO_PRIMARY = "it gets its data when there is a primary";
+const FOREIGN = "it has data that is not known to be a copy of the cluster's";
+const FORKED = `${FOREIGN}, and may have writes that no other copy has`;
 
 /** The step for data with which no server may be started. Undefined: it may be. */
 export function replaceStep(facts: Facts, syncSet: SyncSet, memory: Memory): ReplicaStep | undefined {
@@ -27,20 +31,25 @@ export function replaceStep(facts: Facts, syncSet: SyncSet, memory: Memory): Rep
     const isOrdered = memory.order === "copy" && primary !== undefined;
     if (!isOrdered && (data === "current" || data === "earlier")) return undefined;
     if (!isOrdered && data === "foreign")
-      return wait("blocked", "it has data that is not known to be a copy of the cluster's");
+      return wait(
+        "blocked",
+        facts.copy.identity === syncSet.identity && facts.copy.isPrimary ? FORKED : FOREIGN,
+      );
     return replace(facts, "copy");
   }
+  if (data !== "incomplete") return save(facts, { replacing: undefined });
   if (memory.replaced === "impossible") return save(facts, { replacing: "copy" });
-  if (memory.replaced !== undefined) return save(facts, { replacing: undefined, lineage: memory.replaced });
+  if (memory.replaced !== undefined)
+    return save(facts, { replacing: undefined, lineage: memory.replaced, copyId: undefined });
   if (primary === undefined) return wait("waiting", NO_PRIMARY);
   // The new data may lack the last writes that this copy has confirmed.
-  if (syncSet.nodes.includes(self)) return wait("waiting", `${primary.name} still counts on it`);
+  if (confirmerOn(self, syncSet) !== undefined) return wait("waiting", `${primary.name} still counts on it`);
   return { kind: note.replacing, source: sourceOf(primary, facts), ballot: ballotOf(syncSet) };
 }
 
 function replace(facts: Facts, replacing: "rewind" | "copy"): ReplicaStep {
   if (livePrimary(facts) === undefined) return wait("waiting", NO_PRIMARY);
-  return save(facts, { replacing, lineage: undefined, follows: undefined });
+  return save(facts, { replacing, copyId: facts.copy.copyId ?? "", lineage: undefined, follows: undefined });
 }
 
 /** For a standby whose data is of an earlier term. */
@@ -68,7 +77,7 @@ export function standbyStep(facts: Facts, memory: Memory): ReplicaStep {
     if (leader?.report.isStopped === true)
       return drainStep(facts, memory) ?? wait("recovering", "there is no primary");
     if (copy.cannotFollow !== undefined && livePrimary(facts) !== undefined) return replace(facts, "copy");
-    const streams = leader?.report.followers?.[facts.self] !== undefined;
+    const streams = leader?.report.followers?.[ownName(facts)] !== undefined;
     const why =
       livePrimary(facts) === undefined ? "there is no primary" : `it catches up with ${source.node}`;
     return (

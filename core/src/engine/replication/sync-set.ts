@@ -15,13 +15,15 @@ interface TermStart extends Ballot {
 }
 
 /**
- * States that every acknowledged write is on `leader`, and on `count` of `nodes`. Only that leader makes further revisions. It is true from the moment at
+ * States that every acknowledged write is on `leader`, and on `count` of the copies in `nodes`. Only that leader makes further revisions. It is true from the moment at
  * which it is proposed until a later one is committed.
  */
 export interface SyncSet extends Ballot, Confirmers {
   readonly revision: number;
   /** See `CopyState.identity`. */
   readonly identity: string;
+  /** The era of the cluster record in which it was proposed. Absent: without consensus, or by Systole 1.1. */
+  readonly era?: number | undefined;
   /** The latest terms, this one last. */
   readonly history: readonly TermStart[];
   /** When it was proposed, for people. */
@@ -47,7 +49,9 @@ export function isSameBallot(one: Ballot | undefined, other: Ballot | undefined)
 export function compareSyncSets(one: SyncSet | undefined, other: SyncSet | undefined): number {
   if (one === undefined || other === undefined)
     return Number(one !== undefined) - Number(other !== undefined);
-  return compareBallots(one, other) || one.revision - other.revision;
+  // A primary that cannot save may use a revision twice, once without standbys. That one is true in any case.
+  const byWeakness = Number(one.count === 0) - Number(other.count === 0);
+  return compareBallots(one, other) || one.revision - other.revision || byWeakness;
 }
 
 export function isSameLedger(one: Ledger, other: Ledger | undefined): boolean {

@@ -16,11 +16,12 @@ export interface ClusterFactsInit {
 
 export type OfCluster = Pick<
   Facts,
-  "self" | "peers" | "hasConsensus" | "hasFencing" | "recorded" | "isMaintained"
+  "self" | "peers" | "hasConsensus" | "hasFencing" | "era" | "recorded" | "isMaintained"
 > & {
   readonly recordedVersion: number;
   /** This node has lost the quorum. */
   readonly isIsolated: boolean;
+  readonly whyNoRecord: string | undefined;
 };
 
 /** Attributes that begin with this are not for operators. */
@@ -57,14 +58,21 @@ export class ClusterFacts {
     const { values = {}, maintenance = [], modes = {} } = view.record ?? {};
     const group =
       groups.find(({ resources }) => resources.some(({ name }) => name === this.resource))?.key ?? "";
+    const isMaintained = (node: string): boolean =>
+      maintenance === "cluster" || maintenance.includes(group) || modes[node] === "maintenance";
+    const { by, era = 0, leader, problem = "no majority of the voters is heard" } = view.agreement ?? {};
     return {
       self,
-      peers: model.nodes.filter((name) => name !== self).map((name) => this.peerOf(name, model, view)),
-      hasConsensus: view.agreement?.by === "consensus",
+      peers: model.nodes
+        .filter((name) => name !== self)
+        .map((name) => ({ ...this.peerOf(name, model, view), isMaintained: isMaintained(name) })),
+      hasConsensus: by === "consensus",
+      era,
+      whyNoRecord: by === "consensus" && leader === undefined ? problem : undefined,
       hasFencing: (providers.fenceDevices ?? []).length > 0,
       recorded: this.parsed("", values[this.key]?.value, readLedger),
       recordedVersion: values[this.key]?.version ?? 0,
-      isMaintained: maintenance === "cluster" || maintenance.includes(group) || modes[self] === "maintenance",
+      isMaintained: isMaintained(self),
       isIsolated: view.isolation?.serves === false,
     };
   }
@@ -88,14 +96,25 @@ export class ClusterFacts {
     const inWords =
       report &&
       isSameBallot(report.syncSet, report.ballot) &&
-      JSON.stringify({ ...report, position: 0, progress: 0, followers: Object.keys(report.followers ?? {}) });
+      JSON.stringify({
+        ...report,
+        position: 0,
+        progress: 0,
+        latestWriteMs: 0,
+        followers: Object.keys(report.followers ?? {}),
+      });
     if (typeof inWords === "string" && inWords === this.last.inWords && nowMs - this.last.atMs < FIGURES_MS)
       return;
     this.last = { inWords, atMs: nowMs };
     const score = report && (report.mayLead ? (report.state === "primary" ? 2 : 1) : -1);
     this.write(
       this.reportName,
-      report && JSON.stringify({ ...report, why: report.why?.slice(0, LONGEST_SENTENCE) }),
+      report &&
+        JSON.stringify({
+          ...report,
+          why: report.why?.slice(0, LONGEST_SENTENCE),
+          outage: report.outage?.slice(0, LONGEST_SENTENCE),
+        }),
     );
     this.write(this.scoreName, score?.toString());
   }
@@ -106,7 +125,7 @@ export class ClusterFacts {
     if (written.outcome !== "done") throw new Error(written.reason);
   }
 
-  private peerOf(name: string, model: ClusterModel, view: ClusterView): Peer {
+  private peerOf(name: string, model: ClusterModel, view: ClusterView): Omit<Peer, "isMaintained"> {
     const report = this.parsed(name, view.attributes?.reboot[name]?.[this.reportName], readReport);
     const known = this.heard.get(name);
     if (report !== undefined && known?.isPresent !== true)

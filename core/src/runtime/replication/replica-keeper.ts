@@ -2,6 +2,7 @@
 // record carry that out. Makes no decisions.
 import type { Facts, Note, ReplicaStep, Report } from "../../engine/replication/facts.js";
 import { Replica } from "../../engine/replication/replica.js";
+import { compareSyncSets } from "../../engine/replication/sync-set.js";
 import { newEvent } from "../../events/index.js";
 import {
   type Clock,
@@ -37,6 +38,8 @@ const UPKEEP_MS = 5000;
 /** Steps that wait for another machine. They have no time limit, and the copy is observed meanwhile. */
 const LONG_STEPS: readonly ReplicaStep["kind"][] = ["confirm", "rewind", "copy"];
 const STEP_MS = 600_000;
+/** After so long any other step may hang, and the copy is observed too. */
+const SLOW_STEP_MS = 2000;
 
 export class ReplicaKeeper {
   readonly replica = new Replica();
@@ -46,6 +49,8 @@ export class ReplicaKeeper {
   private wish: Facts["wish"] | undefined;
   private isUrgent = false;
   private note: Note | undefined;
+  /** The last note that was not saved. */
+  private remembered: Note | undefined;
   private copy: CopyState = { server: "silent" };
   /** Until then, `copy` serves for further steps that do not touch the server. */
   private observationEndsMs = -Infinity;
@@ -136,7 +141,7 @@ export class ReplicaKeeper {
 
   private async turn(): Promise<void> {
     const { spec } = this.target;
-    this.note ??= await savedNote(this.init.store, spec.name);
+    this.note ??= await this.readNote();
     if (this.init.clock.nowMs() >= this.observationEndsMs) {
       await this.inspect();
       this.observationEndsMs = this.init.clock.nowMs() + REUSE_MS;
@@ -156,6 +161,12 @@ export class ReplicaKeeper {
     await this.carryOut(step, facts);
     // A step that succeeds without effect must not keep the processor busy.
     if (before === this.lastStep) await pause(this.init.clock, REPEAT_MS, this.closing.signal);
+  }
+
+  private async readNote(): Promise<Note> {
+    const saved = await savedNote(this.init.store, this.target.spec.name);
+    const { remembered = saved } = this;
+    return compareSyncSets(remembered.syncSet, saved.syncSet) > 0 ? remembered : saved;
   }
 
   private factsNow(note: Note, wish: Facts["wish"]): KnownFacts {
@@ -206,12 +217,17 @@ export class ReplicaKeeper {
         this.failed(step.kind === "found" ? "take over" : step.kind, errorText(error));
       })
       .finally(() => ((run.hasEnded = true), this.wake()));
+    let { note } = facts;
     for (await this.rest(); !run.hasEnded && !this.closing.signal.aborted; await this.rest()) {
-      if (isLong) await this.inspect();
+      if (isLong || clock.nowMs() - facts.nowMs >= SLOW_STEP_MS) await this.inspect();
       if (run.hasEnded) break;
-      const next = this.decide(this.factsNow(facts.note, this.wish ?? facts.wish), false);
+      note = this.note ?? note;
+      const now = this.factsNow(note, this.wish ?? facts.wish);
+      const next = this.decide(now, false);
       run.isSuperseded ||= Replica.supersedes(next, step);
       if (run.isSuperseded) controller.abort();
+      const beside = "note" in step ? undefined : this.replica.noteBesideStep(now);
+      if (beside !== undefined && this.note !== undefined) await this.carryOut(beside, now);
     }
     await ended;
   }
@@ -228,7 +244,8 @@ export class ReplicaKeeper {
     if (step.kind === "save") {
       await saveNote(this.init.store, spec.name, step.note);
       this.note = step.note;
-    } else if (step.kind === "start" || step.kind === "stop") {
+    } else if (step.kind === "remember") this.note = this.remembered = step.note;
+    else if (step.kind === "start" || step.kind === "stop") {
       const result = await agent[step.kind](spec, signal, {
         node: facts.self,
         ...("urgent" in step && { urgent: step.urgent }),
@@ -268,9 +285,9 @@ export class ReplicaKeeper {
     this.upkeepAtMs = nowMs + UPKEEP_MS;
     const { agent, spec } = this.target;
     const others = peers.map(({ name }) => name);
-    await this.within(UPKEEP_MS, async (signal) => agent.upkeep?.(spec, others, signal)).catch(
-      (error: unknown) => this.failed("maintain", errorText(error)),
-    );
+    await this.within(UPKEEP_MS, async (signal) =>
+      waitFor(Promise.resolve(agent.upkeep?.(spec, others, signal)), { signal }),
+    ).catch((error: unknown) => this.failed("maintain", errorText(error)));
   }
 
   /** The signal of `work` aborts after `limitMs`, and when the keeper is closed. */

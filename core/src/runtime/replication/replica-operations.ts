@@ -1,5 +1,6 @@
 // The operations that placement orders for a replicated resource. Each only sets the wish of its keeper, and waits. The copy counts as running from its
 // start to its stop, whatever its server does meanwhile: the keeper repairs it, and its promotion score tells placement whether it can be the primary.
+import { confirmerOn } from "../../engine/replication/copy-names.js";
 import { type Facts, heardPeers, livePrimary } from "../../engine/replication/facts.js";
 import { type OperationResult, type ResourceAgent } from "../../ports/index.js";
 import type { ReplicaKeeper } from "./replica-keeper.js";
@@ -44,7 +45,9 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
       return resultOf(
         keeper,
         await keeper.until(
-          ({ copy }) => copy.isPrimary !== true || copy.server === "stopped" || copy.server === "unmanaged",
+          // The seals keep a server that cannot be stopped from acknowledging writes.
+          ({ copy: { isPrimary, server } }, { state }) =>
+            isPrimary !== true || server === "stopped" || server === "unmanaged" || state === "failed",
           signal,
         ),
       );
@@ -85,6 +88,6 @@ function resultOf({ facts, report, cluster }: ReplicaKeeper, isDone: boolean): O
 function isDispensable(facts: Facts): boolean {
   const primary = livePrimary(facts)?.report;
   if (primary !== undefined)
-    return [primary.confirmers, primary.syncSet].every((one) => one?.nodes.includes(facts.self) !== true);
+    return [primary.confirmers, primary.syncSet].every((one) => confirmerOn(facts.self, one) === undefined);
   return heardPeers(facts).every(({ report }) => !report.isAvailable || report.isLeaving);
 }

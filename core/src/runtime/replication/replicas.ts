@@ -1,5 +1,11 @@
 // The replicated resources of a node. Each has a keeper, which stands between placement and the resource's agent.
 import { hasWholeData, livePrimary } from "../../engine/replication/facts.js";
+import {
+  type Copies,
+  type CopyForecast,
+  type CopyLoss,
+  forecastOf,
+} from "../../engine/replication/forecast.js";
 import { replicationView } from "../../engine/replication/view.js";
 import { newEvent, typed } from "../../events/index.js";
 import {
@@ -11,14 +17,16 @@ import {
 } from "../../ports/index.js";
 import { type Target, withOperations } from "../agent-operations.js";
 import type { Answer } from "../engine-driver.js";
-import { ClusterFacts, type ClusterFactsInit } from "./cluster-facts.js";
+import { ClusterFacts, type ClusterFactsInit, type OfCluster } from "./cluster-facts.js";
 import { type KeeperInit, ReplicaKeeper } from "./replica-keeper.js";
 import { operationsOf } from "./replica-operations.js";
-import { forgetLineage } from "./saved-note.js";
+import { noteRemoval } from "./saved-note.js";
 
 /** What operators can see and order. */
 export interface ReplicaDesk {
   views(): readonly ReplicationView[];
+  /** Which copies could acknowledge writes after that loss. Undefined: this node keeps no such resource. */
+  forecast(resource: string, loss: CopyLoss): CopyForecast | undefined;
   /** The main process of this node's server. Undefined: none runs. */
   pidOf(resource: string): number | undefined;
   /**
@@ -80,7 +88,15 @@ export class Replicas implements ReplicaDesk {
   views(): readonly ReplicationView[] {
     return [...this.keepers]
       .filter(([name]) => this.isConfigured(name))
-      .map(([name, { keeper }]) => replicationView(name, keeper.cluster.now(), keeper.report));
+      .map(([name, { keeper }]) => {
+        const copies = copiesOf(keeper);
+        return replicationView(name, copies, copies.whyNoRecord);
+      });
+  }
+
+  forecast(resource: string, loss: CopyLoss): CopyForecast | undefined {
+    const { keeper } = this.keepers.get(resource) ?? {};
+    return keeper && forecastOf(copiesOf(keeper), loss);
   }
 
   pidOf(resource: string): number | undefined {
@@ -118,7 +134,7 @@ export class Replicas implements ReplicaDesk {
     return this.init.model().resources.some(({ name }) => name === resource);
   }
 
-  /** The ledger stays. If the resource is added again, only the last primary's data counts, because it may have been used by hand meanwhile. */
+  /** The ledger stays. If the resource is added again, only the last primary's data counts, because it may have been used by hand meanwhile. Without that data, a database is founded anew. */
   private drop(resource: string, keeper: ReplicaKeeper): void {
     this.keepers.delete(resource);
     const {
@@ -128,7 +144,7 @@ export class Replicas implements ReplicaDesk {
     const hasLatestData = facts?.note.syncSet?.leader === facts?.self;
     void keeper
       .close()
-      .then(() => (hasLatestData ? undefined : forgetLineage(this.init.store, resource)))
+      .then(() => noteRemoval(this.init.store, resource, hasLatestData))
       .then(() => keeper.cluster.publish(undefined))
       .then(() => agent.release?.(spec, { hasLatestData, starts: false }, timeLimit(ORDER_MS)))
       .catch((error: unknown) =>
@@ -137,6 +153,14 @@ export class Replicas implements ReplicaDesk {
         ),
       );
   }
+}
+
+function copiesOf({ cluster, report }: ReplicaKeeper): Copies & Pick<OfCluster, "whyNoRecord"> {
+  const { self: name, peers, isMaintained, ...rest } = cluster.now();
+  return {
+    ...rest,
+    peers: [{ name, addresses: [], isAlive: true, isFenced: false, isMaintained, report }, ...peers],
+  };
 }
 
 function refusalOf({ facts, report }: ReplicaKeeper, order: "promote" | "copy"): string | undefined {

@@ -16,9 +16,11 @@ export function saveNote(store: Store, resource: string, note: Note): Promise<vo
   return store.write(nameOf(resource), new TextEncoder().encode(JSON.stringify(note)));
 }
 
-export async function forgetLineage(store: Store, resource: string): Promise<void> {
+export async function noteRemoval(store: Store, resource: string, hasLatestData: boolean): Promise<void> {
   const note = await savedNote(store, resource);
-  await saveNote(store, resource, { ...note, lineage: undefined, follows: undefined });
+  const lineage = hasLatestData ? note.lineage : undefined;
+  const forgotten = { follows: undefined, replacing: undefined, forks: undefined };
+  await saveNote(store, resource, { ...note, ...forgotten, lineage, wasRemoved: true });
 }
 
 /** For a node whose daemon has not started yet: an operator agrees that its data is replaced with the primary's. */

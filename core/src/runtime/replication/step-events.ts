@@ -1,4 +1,5 @@
 // Which steps of a copy operators hear of.
+import { nodesOf } from "../../engine/replication/copy-names.js";
 import type { Facts, ReplicaStep } from "../../engine/replication/facts.js";
 import { isSameBallot, isSameConfirmers } from "../../engine/replication/sync-set.js";
 import { newEvent } from "../../events/index.js";
@@ -19,7 +20,7 @@ export function eventOfStep(
     }
     case "confirm": {
       const { nodes, count } = step.confirmers;
-      if (count > 0) return newEvent("replica.synchronous", { resource, nodes, count });
+      if (count > 0) return newEvent("replica.synchronous", { resource, nodes: nodesOf(nodes), count });
       const isNew = !isSameConfirmers(before.copy.confirmers, step.confirmers);
       return isNew ? newEvent("replica.alone", { resource }) : undefined;
     }

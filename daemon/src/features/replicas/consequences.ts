@@ -1,4 +1,5 @@
 // Whether an order for a copy is possible, and what it costs. The node of the copy checks once more. Pure.
+import { momentText } from "../../kit/terminal.js";
 import { bytesText, copyText, replicationOf } from "../../node/status/replication.js";
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
@@ -54,7 +55,7 @@ export function mayLoseOf({ replication: { mayLose }, copy, isDisabled }: Target
 
 /** As sentences. */
 export function lossesOf(target: Target): readonly string[] {
-  const [{ group, copies }, { node, position }] = [target.replication, target.copy];
+  const [{ group, copies }, { node, position, latestWriteMs }] = [target.replication, target.copy];
   const missing = copies.flatMap((one) => (one.state === "unknown" ? one.node : []));
   const [best] = copies
     .filter((one) => one.position !== undefined)
@@ -66,6 +67,7 @@ export function lossesOf(target: Target): readonly string[] {
       : `${node} is furthest ahead`;
   return [
     `Promoting ${group} on ${node} may lose ${mayLoseOf(target)}.`,
+    ...(latestWriteMs === undefined ? [] : [`Its last commit is of ${momentText(latestWriteMs)}.`]),
     ...(best === undefined ? [] : [`Of the copies that answer, ${furthest}.`]),
     ...(missing.length === 0
       ? []

@@ -7,7 +7,16 @@ export const REPLICATION_PROBLEMS = {
     text: "{group} has no primary[, so no node serves {bound}]: {why}",
     matters: "nothing can be written",
     advice:
-      "remove that cause; if nodes are lost for good, `systole promote {group} NODE` shows what going on without them may lose",
+      "remove that cause; if you cannot, `systole promote {group} NODE` shows what going on with that node's data may lose",
+    level: "outage",
+    ofCluster: true,
+    subject: "group",
+  },
+  "no-commits": {
+    text: "the primary of {group} on {primary} acknowledges no write: {why}",
+    matters: "clients wait for their commits",
+    advice: "remove that cause; if it lies on {primary}, `systole move {group}` switches over at once",
+    meaning: "If the primary's server or disk hangs for 30 s, a standby takes over by itself.",
     level: "outage",
     ofCluster: true,
     subject: "group",

@@ -9,10 +9,15 @@ export function replicationAlerts({
   replication = [],
 }: Pick<StatusDocument, "replication">): readonly Alert[] {
   return replication.flatMap((one) => [
+    ...outageAlerts(one),
     ...one.copies.flatMap((copy) => copyAlerts(one.group, copy)),
     ...failoverAlerts(one),
     ...restartAlerts(one),
   ]);
+}
+
+function outageAlerts({ group, primary, outage: why }: Replication): readonly Alert[] {
+  return primary && why ? [newAlert("no-commits", [group], { group, primary, why })] : [];
 }
 
 function copyAlerts(group: string, copy: Copy): readonly Alert[] {

@@ -26,6 +26,10 @@ const Copy = v.object({
   progress: optional(v.number(), "of a copy, rewind or recovery, 0 to 1"),
   position: optional(Count, "up to where it has written or applied the log"),
   lagBytes: optional(Count, "of a standby that streams: the log that it has not applied yet"),
+  latestWriteMs: optional(
+    v.number(),
+    "while there is no primary: when its last write was made, in milliseconds since 1970",
+  ),
   isSynchronous: described(v.boolean(), "true: commits wait for it, or for another such copy"),
   isCurrent: described(
     v.boolean(),
@@ -50,6 +54,7 @@ export const Replication = v.object({
   ),
   term: described(Count, "grows with each promotion; 0: there was none"),
   primary: optional(v.string(), "the node whose copy accepts writes; absent: none"),
+  outage: optional(v.string(), "why the primary acknowledges no write, as a sentence"),
   hasAutomaticFailover: described(
     v.boolean(),
     "false: for lack of a third vote or of fencing, a standby takes over only in a planned move",

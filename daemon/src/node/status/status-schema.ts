@@ -236,6 +236,7 @@ const Agreement = v.object({
   ),
   why: optional(v.string(), "why there is no consensus, as a sentence"),
   voters: described(v.array(v.string()), "nodes and witnesses; empty with `merge`"),
+  era: optional(Count, "grows when consensus begins, and when it goes on without a majority of its voters"),
   leader: optional(
     v.string(),
     "the node that writes the record; absent: the answering node cannot have it changed now",

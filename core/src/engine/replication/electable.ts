@@ -1,0 +1,97 @@
+// Whether a copy can be elected without a loss. The election, the promotion scores and the forecast all ask here.
+import { isCommitted, whyNoElection } from "./agreement.js";
+import { isOnNode, namesOfCopy, nodesOf } from "./copy-names.js";
+import { type Facts, type HeardPeer, heardPeers, REPLICATION_LIMITS, type Report } from "./facts.js";
+import { covers, isSameBallot, type SyncSet } from "./sync-set.js";
+
+/** What a copy with current data knows. For a forecast, its report stands for its note. */
+export type Candidacy = Pick<
+  Facts,
+  "self" | "peers" | "note" | "recorded" | "era" | "hasConsensus" | "hasFencing"
+>;
+
+/** Why an election would not end now, as a sentence. Undefined: it would. */
+export function whyNotElectable(candidacy: Candidacy, syncSet: SyncSet): string | undefined {
+  const names = [...namesOfCopy(candidacy.self, candidacy.note.copyId), ...namesOf(sealable(candidacy))];
+  return (
+    whyUndecided(candidacy, syncSet) ?? whyUncovered(names, syncSet, candidacy) ?? whyNoElection(candidacy)
+  );
+}
+
+/** The peers that would seal themselves for a new ballot. */
+export function sealable(facts: Pick<Facts, "peers">): readonly HeardPeer[] {
+  return heardPeers(facts).filter(({ report, isMaintained }) => report.isAvailable && !isMaintained);
+}
+
+export function namesOf(peers: readonly HeardPeer[]): readonly string[] {
+  return peers.flatMap(({ name, report }) => namesOfCopy(name, report.copyId));
+}
+
+/** Names the copies that are needed besides `available`. Undefined: none is. */
+export function whyUncovered(
+  available: readonly string[],
+  syncSet: SyncSet,
+  { peers }: Pick<Facts, "peers">,
+): string | undefined {
+  if (covers(available, syncSet)) return undefined;
+  const missing = nodesOf([syncSet.leader, ...syncSet.nodes.filter((name) => !available.includes(name))]);
+  const held = heardPeers({ peers }).find(({ name, isMaintained }) => isMaintained && missing.includes(name));
+  return `only ${missing.join(" or ")} may have the latest writes${held ? `, and the copy on ${held.name} is in maintenance` : ""}`;
+}
+
+/** Why there may be acknowledged writes of which the sync set knows nothing. No seal helps then: an operator must decide. */
+export function whyUndecided(candidacy: Candidacy, syncSet: SyncSet): string | undefined {
+  const forks = forksKnown(candidacy);
+  if (forks.length > 0)
+    return `the data on ${forks.join(" and ")} was promoted or restored by hand, and may have writes that no other copy has`;
+  const gone = mayHaveGoneOn(candidacy, syncSet);
+  return gone.length === 0
+    ? undefined
+    : `${gone.join(" or ")} may have gone on without the other copies, and no node is left that would know`;
+}
+
+/** A fork is remembered while its node is silent, deleted or replaced. */
+export function forksKnown(facts: Pick<Facts, "peers" | "note">): readonly string[] {
+  const heard = heardPeers(facts).filter(({ report }) => report.isNew !== true);
+  return [
+    ...(facts.note.forks ?? []).filter((node) => !heard.some(({ name }) => name === node)),
+    ...heard.flatMap(({ name, report }) => (report.isForked === true ? name : [])),
+  ].toSorted();
+}
+
+/**
+ * The nodes that may have committed a later sync set, which was lost with them. Within one era the record loses nothing. Otherwise only its leader
+ * surely remembers a sync set, so there is doubt if the nodes that are gone could have had a primary among themselves.
+ */
+export function mayHaveGoneOn(candidacy: Candidacy, syncSet: SyncSet): readonly string[] {
+  const { self, peers, note, recorded, hasFencing } = candidacy;
+  const hasEraEnded = isOfFormerEra(syncSet, candidacy);
+  if (syncSet.era !== undefined && !hasEraEnded) return [];
+  // Without consensus, `whyNoElection` waits for a member that is silent.
+  const remembering = peers.filter(({ report }) => (report ? report.isNew !== true : !hasEraEnded));
+  const present = [self, ...remembering.map(({ name }) => name)];
+  const isGone = (name: string): boolean => !present.some((node) => isOnNode(name, node));
+  if ((hasEraEnded || hasFencing) && !isSameBallot(note.ballot, syncSet) && isGone(note.ballot.leader))
+    return [note.ballot.leader];
+  // A proposal that was never committed has not bound them.
+  const ofEra = recorded?.syncSet?.era === syncSet.era ? recorded?.syncSet : undefined;
+  const committed = hasEraEnded ? ofEra : isCommitted(candidacy) ? undefined : note.lastCommitted;
+  return nodesOf(
+    [syncSet, committed ?? syncSet].flatMap((one) => {
+      const gone = [one.leader, ...one.nodes].filter(isGone);
+      return covers(gone, one) ? gone : [];
+    }),
+  );
+}
+
+export function isOfFormerEra(syncSet: SyncSet, { era }: Pick<Facts, "era">): boolean {
+  return (syncSet.era ?? era) < era;
+}
+
+/** Whether the standby of this name could take over from the primary at once. */
+export function keepsUp(name: string, { followers, stuckFollowers, confirmers }: Report): boolean {
+  // A server that hangs names no followers.
+  if (followers === undefined) return confirmers?.nodes.includes(name) === true;
+  const isStuck = stuckFollowers?.includes(name) === true;
+  return !isStuck && (followers[name] ?? Infinity) <= REPLICATION_LIMITS.nearBytes;
+}

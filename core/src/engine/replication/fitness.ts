@@ -1,0 +1,37 @@
+// Whether placement should be offered this copy as the primary. Safety does not depend on it.
+import { keepsUp, sealable, whyNotElectable } from "./electable.js";
+import { hasOpenBallot, isFetchStuck } from "./election.js";
+import {
+  type Facts,
+  isEstablished,
+  livePrimary,
+  type Memory,
+  ownName,
+  REPLICATION_LIMITS,
+  type Report,
+} from "./facts.js";
+import { mayResume } from "./primary.js";
+
+/** Whether this standby, whose data is current, could be promoted soon. */
+export function isFit(facts: Facts, memory: Memory): boolean {
+  const { self, note, copy, wish } = facts;
+  if (note.syncSet === undefined || copy.server !== "running") return false;
+  const primary = livePrimary(facts);
+  if (primary !== undefined) return keepsUp(ownName(facts), primary.report);
+  const isLeader = isEstablished(note) && note.ballot.leader === self;
+  if (isLeader && (copy.isPrimary === true || mayResume(facts, note.syncSet, memory))) return true;
+  // A candidate goes on fetching however far it is behind.
+  const nearBytes = wish === "primary" && hasOpenBallot(facts) ? Infinity : REPLICATION_LIMITS.nearBytes;
+  const isOutOfReach = ({ isClosed = false, mayLead, position = 0 }: Report): boolean =>
+    position - (copy.position ?? 0) > (isClosed || (mayLead && isFetchStuck(facts, memory)) ? 0 : nearBytes);
+  return (
+    !facts.isMaintained &&
+    !sealable(facts).some(({ report }) => isOutOfReach(report)) &&
+    whyNotElectable(facts, note.syncSet) === undefined
+  );
+}
+
+export function givesWay(facts: Facts): boolean {
+  const isBetter = ({ mayLead, obstacle }: Report): boolean => mayLead && obstacle === undefined;
+  return facts.copy.obstacle !== undefined && sealable(facts).some(({ report }) => isBetter(report));
+}

@@ -1,0 +1,128 @@
+// Which copies could acknowledge writes after a loss. It asks the rules of the primary and of the election, from where each remaining copy stands.
+import { canAgreeWithoutOne, whyNoElection } from "./agreement.js";
+import { nodesOf } from "./copy-names.js";
+import {
+  type Candidacy,
+  forksKnown,
+  keepsUp,
+  mayHaveGoneOn,
+  namesOf,
+  sealable,
+  whyNotElectable,
+  whyUncovered,
+} from "./electable.js";
+import { type Facts, type HeardPeer, heardPeers, livePrimary, nameOf, type Peer } from "./facts.js";
+import { confirmersAmong, covers, implies, latestOf, type Ledger, type SyncSet } from "./sync-set.js";
+
+/** The cluster from outside: `peers` are all its nodes. */
+export type Copies = Omit<Candidacy, "self" | "note">;
+
+export interface CopyLoss {
+  readonly nodes: readonly string[];
+  /** `lost`: at once, or frozen. `stopped`: in order. `deleted`: for good, and in order if it is heard. */
+  readonly how: "lost" | "stopped" | "deleted";
+  /** Why the remaining voters could not change the cluster record. */
+  readonly whyNoRecord?: string | undefined;
+}
+
+export interface CopyForecast {
+  /** The nodes whose copy could acknowledge writes, with none lost. Only that of the primary, if it goes on. */
+  readonly primaries: readonly string[];
+  /** Without `primaries`: why not, as a sentence. */
+  readonly why?: string;
+  /** The writes that the remaining copies may lack. */
+  readonly mayLose?: string;
+}
+
+export function ledgerOf({ peers, recorded }: Pick<Facts, "peers" | "recorded">): Ledger {
+  return latestOf([recorded, ...peers.map(({ report }) => report)].filter((one) => one !== undefined));
+}
+
+export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
+  const ledger = ledgerOf(before);
+  const { syncSet } = ledger;
+  if (syncSet === undefined) return { primaries: [], why: "no copy has been chosen as the first" };
+  const [copies, primary] = [after(before, loss), livePrimary({ ...before, note: ledger })];
+  const whyNoRecord = copies.hasConsensus && loss.how !== "deleted" ? loss.whyNoRecord : undefined;
+  if (primary !== undefined && !loss.nodes.includes(primary.name)) {
+    const why = whyNotGoingOn(primary, copies, syncSet, { ...loss, whyNoRecord });
+    return why === undefined ? { primaries: [primary.name] } : { primaries: [], why };
+  }
+  const candidates = sealable(copies).filter(({ report }) => !report.isLeaving);
+  const obstacles = candidates.map(
+    (one) =>
+      whyNotElectable(candidacyOf(one, copies, ledger), syncSet) ??
+      whyNoRecord ??
+      (primary === undefined || keepsUp(nameOf(one), primary.report) ? undefined : `${one.name} is behind`),
+  );
+  const primaries = candidates.flatMap(({ name }, index) => (obstacles[index] === undefined ? name : []));
+  if (primaries.length > 0) return { primaries };
+  const why =
+    (primary && loss.how === "lost" ? whyNoFailover(primary, copies) : undefined) ??
+    obstacles[0] ??
+    whyUncovered(namesOf(sealable(copies)), syncSet, copies) ??
+    "no other copy could be promoted";
+  const remaining = loss.how === "deleted" ? after(copies, { ...loss, how: "lost" }) : copies;
+  const mayLose = writesAtStake(remaining, ledger, syncSet);
+  return { primaries, why, ...(mayLose !== undefined && { mayLose }) };
+}
+
+function after(copies: Copies, { nodes, how, whyNoRecord }: CopyLoss): Copies {
+  const peers = copies.peers.flatMap((peer): readonly Peer[] => {
+    if (!nodes.includes(peer.name)) return [peer];
+    if (how === "lost") return [{ ...peer, report: undefined, isAlive: false, isFenced: copies.hasFencing }];
+    if (peer.report === undefined) return how === "deleted" ? [] : [peer];
+    return [{ ...peer, isMaintained: false, report: { ...peer.report, isLeaving: true } }];
+  });
+  const isForced = how === "deleted" && whyNoRecord !== undefined;
+  return { ...copies, peers, era: copies.era + Number(isForced) };
+}
+
+function candidacyOf({ name, report }: HeardPeer, copies: Copies, ledger: Ledger): Candidacy {
+  const peers = copies.peers.filter((peer) => peer.name !== name);
+  return { ...copies, self: name, peers, note: { ...report, ...ledger } };
+}
+
+function whyNotGoingOn(
+  primary: HeardPeer,
+  copies: Copies,
+  syncSet: SyncSet,
+  { whyNoRecord }: CopyLoss,
+): string | undefined {
+  const { name, report } = primary;
+  if (report.outage !== undefined) return `${name} acknowledges no write: ${report.outage}`;
+  const staying = heardPeers(copies).flatMap((peer) => (peer.report.isLeaving ? [] : nameOf(peer)));
+  const confirming = staying.filter((one) => report.confirmers?.nodes.includes(one));
+  if (implies(confirmersAmong(confirming, copies.peers.length), syncSet)) return undefined;
+  const why = whyNoRecord ?? whyNoElection(candidacyOf(primary, copies, report));
+  return why && `${name} could not record that it goes on with fewer standbys: ${why}`;
+}
+
+/** The two usual reasons, in plainer words than the election has. */
+function whyNoFailover(primary: HeardPeer, copies: Copies): string | undefined {
+  if (primary.report.confirmers?.count === 0) return `no standby confirms the writes of ${primary.name}`;
+  return canAgreeWithoutOne(candidacyOf(primary, copies, primary.report))
+    ? undefined
+    : "without a third vote or fencing, a standby takes over only in a planned move";
+}
+
+/** Undefined: the copies that are heard have every write among them. */
+function writesAtStake(copies: Copies, ledger: Ledger, syncSet: SyncSet): string | undefined {
+  const { leader, nodes, count, wallMs } = syncSet;
+  const since = `${new Date(wallMs).toISOString().slice(0, 19).replace("T", " ")} UTC`;
+  const current = heardPeers(copies).filter(({ report }) => report.data === "current");
+  if (current[0] === undefined) return `all that ${leader} has acknowledged since this data was copied`;
+  const [candidacy, names] = [candidacyOf(current[0], copies, ledger), namesOf(current)];
+  const forks = forksKnown(candidacy);
+  if (forks.length > 0) return `all that was written on ${forks.join(" or ")} since it was promoted by hand`;
+  const whileAway = (others: readonly string[]): string =>
+    `all that ${others.join(" or ")} has acknowledged while this copy did not follow, at most since ${since}`;
+  const gone = mayHaveGoneOn(candidacy, syncSet);
+  const silent = copies.peers.flatMap(({ name, report }) => (report === undefined ? name : []));
+  if (gone.length > 0) return whileAway(gone);
+  if (covers(names, syncSet)) return whyNoElection(candidacy) && whileAway(silent);
+  if (count > 0) return whileAway(nodesOf([leader, ...nodes.filter((name) => !names.includes(name))]));
+  return canAgreeWithoutOne(candidacy)
+    ? `all that ${leader} has acknowledged since ${since}, when it went on without a standby`
+    : whileAway([leader]);
+}
