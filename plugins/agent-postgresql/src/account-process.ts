@@ -51,6 +51,7 @@ const calls = {
     return buffer.subarray(0, (await file.read(buffer, 0, buffer.length, isEnd ? size - buffer.length : 0)).bytesRead);
   }),
   overwrite: (path, text) => withFile(path, O_WRONLY | O_NONBLOCK, (file) => store(file, text)),
+  touch: (path) => withFile(path, O_RDONLY | O_NONBLOCK, (file) => file.utimes(new Date(), new Date()).then(() => file.sync())),
   async replace(path, text, mode) {
     await fs.rm(path + ".new", { force: true });
     await withFile(path + ".new", "wx", (file) => file.chmod(mode).then(() => store(file, text)));

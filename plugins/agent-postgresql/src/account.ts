@@ -43,7 +43,7 @@ export interface RunOptions extends Partial<Pick<ProcessRequest, "input" | "time
   readonly isProtected?: boolean;
 }
 
-type FileInfo = Pick<Stats, "uid" | "mode" | "dev" | "mtimeMs">;
+type FileInfo = Pick<Stats, "uid" | "mode" | "dev" | "ino" | "mtimeMs" | "birthtimeMs">;
 
 /** For `catch`: a missing file gives undefined. */
 export function ifMissing(error: unknown): undefined {
@@ -181,6 +181,11 @@ export class Account {
 
   statfs(path: string): Promise<Pick<StatsFs, "bavail" | "blocks" | "bsize">> {
     return this.call("statfs", path);
+  }
+
+  /** Sets the time of the last change, and waits until the disk has it. */
+  touch(path: string): Promise<void> {
+    return this.call("touch", path);
   }
 
   rename(from: string, to: string): Promise<void> {

@@ -55,7 +55,9 @@ export class BackgroundJob {
     const job = await this.noted();
     if (job !== undefined && isJob(job)) await this.here.account.kill(-job.pid, "SIGKILL");
     await this.ended(signal);
-    for (const name of ["job", "job.exit", "job.log"]) await this.here.account.remove(this.path(name));
+    // On a frozen file system, removing waits even for a file that is missing.
+    for (const path of ["job", "job.exit", "job.log"].map((name) => this.path(name)))
+      if (await this.here.account.exists(path)) await this.here.account.remove(path);
   }
 
   private async noted(): Promise<Noted | undefined> {

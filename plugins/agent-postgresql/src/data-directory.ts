@@ -1,7 +1,8 @@
 // What the files of a data directory tell without a server, and how they make room for a copy.
 import { basename, dirname, join, resolve } from "node:path";
-import { ifMissing, isForbidden } from "./account.js";
-import type { Installation, Paths } from "./installation.js";
+import { isForbidden } from "./account.js";
+import { identityOf, markIncomplete, removeMark } from "./identity.js";
+import type { Installation } from "./installation.js";
 
 /** Objects that users create have numbers from here on. */
 const FIRST_USER_OID = 16_384;
@@ -13,16 +14,6 @@ const SPARE_SHARE = 0.5;
 /** On a fuller disk it is kept if that takes less than this share of the free space. */
 const SMALL_SHARE = 0.1;
 const DELETE_MS = 3_600_000;
-
-/** Exists while the data is being overwritten. */
-export const incompleteMark = ({ work }: Paths): string => join(work, "incomplete");
-
-/** The system identifier, with which the control file begins. Undefined: there is no complete data. */
-export async function identityOf({ account, paths }: Installation): Promise<string | undefined> {
-  if (await account.exists(incompleteMark(paths))) return undefined;
-  const start = await account.part(join(paths.data, "global/pg_control"), 8, "start").catch(ifMissing);
-  return start?.toString("hex").padEnd(16, "0");
-}
 
 export function isStandby({ account, paths }: Installation): Promise<boolean> {
   return account.exists(join(paths.data, "standby.signal"));
@@ -113,7 +104,7 @@ export async function makeRoom(
     (await identityOf(here)) !== undefined && (await isUsed(here, signal).catch(() => true));
   const keeps = isWorthKeeping && canSpare(neededBytes, await spaceAt(here, paths.data));
   const [stamp, directories] = [timeStamp(here), await directoriesOf(here)];
-  await account.write(incompleteMark(paths), "");
+  await markIncomplete(here);
   const fates: Fate[] = [];
   for (const path of directories) {
     if (keeps && !(await isMountPoint(here, path)))
@@ -124,6 +115,7 @@ export async function makeRoom(
     }
   }
   await account.provideDirectory(paths.data, 0o700);
+  await removeMark(here);
   return isWorthKeeping ? fates : [];
 }
 
@@ -177,8 +169,4 @@ export async function kept(
 
 export function timeStamp({ host }: Installation): string {
   return new Date(host.clock.wallMs()).toISOString().replaceAll(/[-:]|\..*/g, "");
-}
-
-export function markComplete({ account, paths }: Installation): Promise<void> {
-  return account.remove(incompleteMark(paths));
 }

@@ -2,7 +2,8 @@
 import { join } from "node:path";
 import { type CopyState, errorText, timeLimit } from "@systole/sdk";
 import { ClosedStandby } from "./closed-standby.js";
-import { identityOf, isStandby, isUsed, spaceAt } from "./data-directory.js";
+import { isStandby, isUsed, spaceAt } from "./data-directory.js";
+import { identityOf } from "./identity.js";
 import type { Installation } from "./installation.js";
 import {
   findPostmaster,
@@ -12,8 +13,10 @@ import {
   recoveryOf,
   send,
 } from "./postmaster.js";
+import { Progress } from "./progress.js";
+import { type ServerState, STATE } from "./server-state.js";
 import { NoAnswer, Session } from "./session.js";
-import { confirmersIn, REPLICATION_ROLE } from "./settings.js";
+import { confirmersIn } from "./settings.js";
 
 const ANSWER_MS = 2000;
 /** Part of a record may remain that is never applied. A signal makes the standby try again, which it has done after this time. */
@@ -22,26 +25,9 @@ const RETRIED_MS = 300;
 const LOW_SPACE_BYTES = 256 * 1024 * 1024;
 const USED_EVERY_MS = 5000;
 
-const STATE = `select pg_is_in_recovery() as "isStandby", position::float8, (pg_last_wal_receive_lsn() - '0/0')::float8 as received,
-  current_setting('primary_conninfo') as connection, current_setting('synchronous_standby_names') as names,
-  (select pid from pg_stat_activity where backend_type = 'walreceiver' limit 1) as receiver,
-  exists (select from pg_stat_activity where backend_type = 'startup' and wait_event = 'RecoveryRetrieveRetryInterval') as "isIdle",
-  (select json_object_agg(application_name, greatest(position - (replay_lsn - '0/0'), 0)) from pg_stat_replication
-    where usename = '${REPLICATION_ROLE}' and state = 'streaming' and replay_lsn is not null) as followers
-  from (select case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_flush_lsn() end - '0/0' as position) as log`;
-
-export interface ServerState {
-  readonly isStandby: boolean;
-  readonly position: number;
-  readonly received: number | null;
-  readonly connection: string;
-  readonly names: string;
-  /** The process that receives the log. */
-  readonly receiver: number | null;
-  /** It has found no further log, and waits before it looks again. */
-  readonly isIdle: boolean;
-  readonly followers: Readonly<Record<string, number>> | null;
-}
+/** A startup process that waits for a query does not notice a shorter max_standby_streaming_delay, nor tell which query it is. */
+const END_QUERIES = `select pg_terminate_backend(pid) from pg_stat_activity
+  where backend_type = 'client backend' and pid <> pg_backend_pid() and (state <> 'idle' or backend_xmin is not null)`;
 
 export class Observer {
   readonly session: Session;
@@ -52,33 +38,37 @@ export class Observer {
   /** Found out by the upkeep. */
   pendingSettings: readonly string[] = [];
   private idle: { readonly position: number; readonly sinceMs: number } | undefined;
+  /** The position at which the standby was first seen without a source. */
+  private detachedAt: number | undefined;
   private used: { readonly identity: string; readonly isUsed: boolean; readonly atMs: number } | undefined;
   private recovery: { readonly pid: number; readonly first: number; readonly last: number } | undefined;
 
   private readonly closed: ClosedStandby;
+  private readonly progress: Progress;
 
   constructor(private readonly here: Installation) {
     this.session = new Session(here.account);
     this.closed = new ClosedStandby(here);
+    this.progress = new Progress(here);
   }
 
   async inspect(signal: AbortSignal): Promise<CopyState> {
     const { here } = this;
-    const [postmaster, identity, hasSignal] = await Promise.all([
+    const [postmaster, found, hasSignal] = await Promise.all([
       findPostmaster(here),
       identityOf(here),
       isStandby(here),
     ]);
-    const ofData = identity === undefined ? {} : { identity, isPrimary: !hasSignal };
+    const ofData = found && { ...found, isPrimary: !hasSignal };
     if (postmaster?.isOwn === true) {
       this.postmaster = postmaster;
       return { ...ofData, pid: postmaster.pid, ...(await this.ofServer(postmaster, signal)) };
     }
     this.session.close();
-    [this.last, this.idle, this.pendingSettings] = [undefined, undefined, []];
+    [this.last, this.idle, this.detachedAt, this.pendingSettings] = [undefined, undefined, undefined, []];
     const rest = {
       ...ofData,
-      ...(identity !== undefined && { isUsed: await this.isUsed(identity, signal) }),
+      ...(found && { isUsed: await this.isUsed(found.identity + found.copyId, signal) }),
     };
     return postmaster === undefined
       ? { ...rest, server: "stopped", reason: await lastComplaint(here) }
@@ -97,7 +87,7 @@ export class Observer {
       const state = await this.ask(postmaster, timeLimit(ANSWER_MS, signal));
       const confirmers = confirmersIn(state.names);
       const ofRole = state.isStandby
-        ? { isDrained: await this.isDrained(state, postmaster) }
+        ? await this.ofStandby(state, postmaster, signal)
         : { followers: state.followers ?? {}, ...(confirmers && { confirmers }) };
       const restartFor = [...(isReplaced(postmaster) ? ["a new version"] : []), ...this.pendingSettings].join(
         ", ",
@@ -107,21 +97,45 @@ export class Observer {
         isPrimary: !state.isStandby,
         position: state.position,
         ...ofRole,
+        ...this.progress.observe(state),
         ...(restartFor !== "" && { restartFor }),
         ...(await this.lowSpace()),
       };
     } catch (error) {
       // A refusal shows that it lives, and a restart would not end that.
-      return { server: error instanceof NoAnswer ? "silent" : "starting", reason: errorText(error) };
+      return {
+        server: error instanceof NoAnswer ? "silent" : "starting",
+        reason: errorText(error),
+        ...this.progress.observe(undefined),
+      };
     }
   }
 
+  private async ofStandby(
+    state: ServerState,
+    postmaster: Postmaster,
+    signal: AbortSignal,
+  ): Promise<Partial<CopyState>> {
+    const { connection, receiver, position, received, latestWriteMs, awaitsQuery } = state;
+    const isDetached = connection === "" && receiver === null;
+    this.detachedAt = isDetached ? (this.detachedAt ?? position) : undefined;
+    if (isDetached && awaitsQuery)
+      await this.session.rows(postmaster, END_QUERIES, timeLimit(ANSWER_MS, signal));
+    // A receiver is asked for only at the end of the log. So none is about to start if more was applied since.
+    const hasEnd = received !== null && position > (this.detachedAt ?? Infinity);
+    return {
+      isDrained: await this.isDrained(state, postmaster),
+      ...(hasEnd && { receivedUpTo: Math.max(received, position) }),
+      ...(latestWriteMs !== null && { latestWriteMs }),
+    };
+  }
+
   private async isDrained(
-    { connection, receiver, isIdle, position, received }: ServerState,
+    { isIdle, position, received }: ServerState,
     postmaster: Postmaster,
   ): Promise<boolean> {
     const nowMs = this.here.host.clock.nowMs();
-    const isDetached = connection === "" && receiver === null;
+    const isDetached = this.detachedAt !== undefined;
     if (!isDetached || this.idle?.position !== position) this.idle = undefined;
     if (isDetached && isIdle && this.idle === undefined) {
       this.idle = { position, sinceMs: nowMs };

@@ -3,18 +3,9 @@ import { join } from "node:path";
 import { type CopySource, defineEvent, eventReporter, lastWords } from "@systole/sdk";
 import type { Archive } from "./archive.js";
 import { BackgroundJob } from "./background-job.js";
-import {
-  canSpare,
-  controlData,
-  incompleteMark,
-  kept,
-  makeRoom,
-  markComplete,
-  spaceAt,
-  timeStamp,
-  walDirectory,
-} from "./data-directory.js";
+import { canSpare, controlData, kept, makeRoom, spaceAt, timeStamp, walDirectory } from "./data-directory.js";
 import { setStartedAtBoot } from "./debian.js";
+import { identityOf, markComplete, markIncomplete, OWN_LABEL } from "./identity.js";
 import { findPostmaster } from "./postmaster.js";
 import { askPrimary, compare, factsOfPrimary, routeTo, toPrimary } from "./primary-facts.js";
 import type { Server } from "./server.js";
@@ -73,6 +64,7 @@ export class Replacement {
         else this.report("postgresql.data-deleted", fate);
       const options = [
         "--checkpoint=fast",
+        `--label=${OWN_LABEL}`,
         "--progress",
         "--no-manifest",
         "--no-password",
@@ -91,8 +83,7 @@ export class Replacement {
     const { paths } = here;
     const key = `rewind ${source.node} ${source.term}`;
     if (!(await job.is(key))) {
-      if (await here.account.exists(incompleteMark(paths)))
-        return this.giveUp("an earlier rewind was interrupted");
+      if ((await identityOf(here)) === undefined) return this.giveUp("an earlier rewind was interrupted");
       const route = await routeTo(here, source.addresses, signal);
       // pg_rewind reads the timeline of the source from its last checkpoint, and the end of its own log from the last restartpoint.
       await askPrimary(here, route, "checkpoint", signal, CHECKPOINT_MS);
@@ -100,7 +91,7 @@ export class Replacement {
       await this.archive.flush(signal);
       await server.stop(false, signal, true);
       await this.keepLog(route, signal).catch(() => signal.throwIfAborted());
-      await here.account.write(incompleteMark(paths), "");
+      await markIncomplete(here);
       const options = [
         `--source-server=${toPrimary(here, route)}`,
         `--config-file=${serverFile(paths)}`,

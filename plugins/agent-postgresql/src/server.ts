@@ -5,6 +5,7 @@ import { processAt } from "@systole/sdk/node";
 import { accessSettings, prepareAccess } from "./access.js";
 import { isStandby } from "./data-directory.js";
 import { setStartedAtBoot, stopUnit, unitOf } from "./debian.js";
+import { markComplete } from "./identity.js";
 import type { Installation } from "./installation.js";
 import { Observer } from "./observer.js";
 import { findPostmaster, launch, type Postmaster, raisedSettings, send, shutDown } from "./postmaster.js";
@@ -67,6 +68,7 @@ export class Server {
   async found(signal: AbortSignal): Promise<void> {
     await this.prepareFiles(signal);
     if (!(await isStandby(this.here))) await createRoles(this.here, signal);
+    await markComplete(this.here);
   }
 
   async start(source: CopySource | undefined, signal: AbortSignal): Promise<void> {

@@ -89,7 +89,7 @@ export interface Route {
   readonly port: string;
 }
 
-/** `name` must be a node's only for its standby, because the primary counts confirmations by it. */
+/** `name` must be a copy's only for its standby, because the primary counts confirmations by it. */
 export function connectionTo(
   { addresses, port }: Route,
   { work }: Paths,

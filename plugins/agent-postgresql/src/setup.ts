@@ -4,7 +4,8 @@ import { type Admission, errorText, type Release, type ServiceProposal } from "@
 import { everyProcess } from "@systole/sdk/node";
 import { removeAccess } from "./access.js";
 import { Account, isRoot, nameOfUser, ofProcess, userOf } from "./account.js";
-import { identityOf, isMountPoint, isStandby, isUsed, kept } from "./data-directory.js";
+import { isMountPoint, isStandby, isUsed, kept } from "./data-directory.js";
+import { identityOf } from "./identity.js";
 import {
   canTakeFromBoot,
   debianClusters,

@@ -2,6 +2,7 @@
 import { timeLimit } from "@systole/sdk";
 import { ifRefused } from "./account.js";
 import type { Archive } from "./archive.js";
+import { keepId } from "./identity.js";
 import { besideControlFile, loadCopies, type Postmaster, raisedSettings } from "./postmaster.js";
 import { verifierOf } from "./roles.js";
 import type { Server } from "./server.js";
@@ -9,14 +10,15 @@ import { REPLICATION_ROLE, writeRole } from "./settings.js";
 import { Stall } from "./stall.js";
 
 /** A slot only marks the log that a node still needs. No standby uses one, so none fails for lack of it. */
-const SLOT = "'systole_' || left(regexp_replace(lower(node), '[^a-z0-9]', '_', 'g'), 55)";
+const SLOT = "'systole_' || left(regexp_replace(lower(node), '[^a-z0-9]', '_', 'g'), 54)";
 const DROP_SLOTS = `select pg_drop_replication_slot(slot_name) from pg_replication_slots
   where slot_name like 'systole\\_%' and slot_type = 'physical' and not active
   and (restart_lsn is null or wal_status = 'lost' or slot_name not in (select ${SLOT} from unnest($1::text[]) as node))`;
 const CREATE_SLOTS = `select pg_create_physical_replication_slot(name, true) from (select distinct ${SLOT} as name from unnest($1::text[]) as node) as wanted
   where name not in (select slot_name from pg_replication_slots)`;
 const ADVANCE_SLOTS = `select pg_replication_slot_advance(slot_name, flush_lsn)
-  from (select application_name as node, flush_lsn from pg_stat_replication where usename = '${REPLICATION_ROLE}') as standby
+  from (select split_part(application_name, '/', 1) as node, min(flush_lsn) as flush_lsn from pg_stat_replication
+    where usename = '${REPLICATION_ROLE}' group by 1) as standby
   join pg_replication_slots on slot_name = ${SLOT} where flush_lsn > restart_lsn`;
 
 const CHECKPOINT_MS = 3_600_000;
@@ -39,6 +41,7 @@ export class Upkeep {
     // The server keeps its rules while the operator's file cannot be read, and `test` reports that.
     await loadCopies(server.here, postmaster).catch(ifRefused);
     if (!postmaster.isOpen) return this.stall.watchClosed(server.source);
+    await keepId(server.here).catch(ifRefused);
     const isStandby = server.observer.last?.isStandby !== false;
     await this.noteSettings(postmaster, signal);
     await server.rows(DROP_SLOTS, signal, [isStandby ? [] : others]);
