@@ -13,7 +13,7 @@ const PACKAGES = {
   tcpdump: "tcpdump",
   unshare: "util-linux",
 };
-/** Additional programs for tests with the real heartbeat, and with agents from other projects. */
+/** Additional programs for tests with the real heartbeat and PostgreSQL, and with agents from other projects. */
 const INTEROP_PACKAGES = {
   "/usr/libexec/heartbeat/heartbeat": "heartbeat",
   "/sbin/ifconfig": "net-tools",
@@ -23,6 +23,7 @@ const INTEROP_PACKAGES = {
   "/usr/sbin/stonith": "cluster-glue",
   "/usr/sbin/fence_dummy": "fence-agents",
   "/usr/sbin/crm_simulate": "pacemaker-cli-utils",
+  pg_createcluster: "postgresql-15",
   curl: "curl",
   modprobe: "kmod",
   faketime: "faketime",
@@ -61,7 +62,6 @@ const RECEIVER_PACKAGES = {
 const DATABASE_PACKAGES = {
   corosync: "corosync",
   pacemakerd: "pacemaker",
-  pg_createcluster: "postgresql-15",
   "/usr/lib/ocf/resource.d/heartbeat/pgsqlms": "resource-agents-paf",
   patroni: "patroni",
   "/usr/lib/python3/dist-packages/etcd": "python3-etcd",

@@ -69,7 +69,7 @@ const SEARCHES = [
   tests("chaos", "lab", named("lab/chaos."), 180),
   tests("chaos-status", "lab", named("lab/chaos-status."), 180, 2),
   tests("cts", "busy", named("lab/cts-"), 900),
-  tests("databases", "databases", named("random-faults."), 600),
+  tests("databases", "databases", named("random-faults."), 1200),
   tests("harmless", "systemd", named("harmless."), 480),
 ];
 

@@ -24,6 +24,8 @@ export interface NativeOptions extends LabOptions, ClusterOptions {
   /** `conda-forge`: its newest version, with the configuration among the data. Default: Debian's. */
   readonly build?: "debian" | "conda-forge";
   readonly hasWitness?: boolean;
+  /** The disks are loop devices, which can be frozen. */
+  readonly hasLoopDisks?: boolean;
 }
 
 export class NativeLab {
@@ -54,7 +56,10 @@ export class NativeLab {
     const start = isDebian
       ? "pg_ctlcluster 15 main start"
       : `${asOwner}/pg_ctl -D ${native.data} -l ${DISK}/first.log start`;
-    const mount = `mount -t tmpfs none /dev/shm; mount -t tmpfs -o size=1200M none ${DISK}; chown postgres: ${DISK}; install -d -o postgres /var/log/postgresql /run/postgresql`;
+    const disk = options.hasLoopDisks
+      ? "truncate -s 1200M /dev/shm/disk; mkfs.ext4 -q /dev/shm/disk; mount -o loop /dev/shm/disk"
+      : "mount -t tmpfs -o size=1200M none";
+    const mount = `mount -t tmpfs none /dev/shm; ${disk} ${DISK}; chown postgres: ${DISK}; install -d -o postgres /var/log/postgresql /run/postgresql`;
     await lab.prepare(async () => {
       await Promise.all(lab.nodes.map((machine) => sh(machine, `${mount}\n${create}`)));
       const first = lab.nodes[0] as Machine;
@@ -123,6 +128,20 @@ export class NativeLab {
         statement,
       ])
       .then((text) => text.trim());
+  }
+
+  /** Starts a report on the standby, and vacuums its rows. Resolves when the standby waits for it; `ended` has the report's error. */
+  async holdUpReplay(primary: Machine, standby: Machine): Promise<{ readonly ended: Promise<string> }> {
+    const answers = (query: string): Promise<unknown> =>
+      this.until(query, () => this.sql(standby, query).then(Boolean, () => false));
+    await this.sql(primary, "create table report as select 1");
+    await answers("table report");
+    const ended = this.sql(standby, "select pg_sleep(100) from report").catch(String);
+    await answers("select pid from pg_stat_activity where wait_event = 'PgSleep'");
+    for (const statement of ["delete from report", "vacuum (truncate off) report"])
+      await this.sql(primary, statement);
+    await answers("select pid from pg_stat_activity where wait_event = 'RecoveryConflictSnapshot'");
+    return { ended };
   }
 
   /** The machine with the cluster's address. */

@@ -1,4 +1,4 @@
-// Random faults under concurrent writers. No acknowledged row may be lost, and the cluster must become whole again without an operator.
+// Random faults under concurrent writers. No acknowledged row may be lost, no forecast may be wrong, and the cluster must become whole again without an operator.
 // A seed divides all kinds of rounds between the clusters.
 import { expect, it, onTestFinished } from "vitest";
 import { Dice } from "../lab-kit/dice.js";
@@ -11,6 +11,9 @@ import { type Fault, faultDuringRewind, OTHERS, SURVIVABLE } from "./random-faul
 import { SEED } from "../seeds.js";
 
 const FAULTS = { ...SURVIVABLE, ...OTHERS };
+
+/** By then a fault has had its effects, and a failover has ended. */
+const NOTICED_MS = 20_000;
 
 const CLUSTERS = (["debian", "conda-forge"] as const).flatMap((build) => [
   { name: `three nodes with ${build}`, build, nodes: THREE },
@@ -44,12 +47,31 @@ describeInLab("PostgreSQL under random faults", () => {
       const first = await begin(dice.one(Object.keys(SURVIVABLE)));
       await pause(dice.number(dice.one([500, 8000])));
       const second = await begin(
-        dice.one(Object.keys(FAULTS).filter((kind) => !/move|replaced|stopped|long/.test(kind))),
+        dice.one(
+          Object.keys(FAULTS).filter(
+            (kind) => !/move|standby|maintenance|ban|replaced|stopped|long/.test(kind),
+          ),
+        ),
       );
       await pause(dice.number(8000));
       return [first, second];
     };
+    const withForecast = async () => {
+      const first = await begin(dice.one(Object.keys(FAULTS)));
+      await pause(NOTICED_MS);
+      const primary = native.primary();
+      const view = primary && (await native.view(primary.name));
+      if (primary === undefined || view?.primary !== primary.name) return [first];
+      const what = `power off on ${primary.name}, with the forecast: ${view.why ?? "safe"}`;
+      console.log(`${first.what}, then ${what}`);
+      const mend = await (FAULTS["power off"] as Fault)(native, primary, dice);
+      const sinceMs = monotonicMs() + 1000;
+      await (view.isFailoverSafe ? native.writesAgain() : pause(NOTICED_MS));
+      expect(native.acknowledged.some(({ atMs }) => atMs > sinceMs)).toBe(view.isFailoverSafe);
+      return [first, { what, mend }];
+    };
     const rounds = [
+      ...Array.from({ length: 8 }, () => withForecast),
       ...Object.keys(FAULTS).map((kind) => () => single(kind)),
       ...Array.from({ length: 6 }, () => twoInARow),
       ...Array.from({ length: 3 }, () => async () => [await faultDuringRewind(native, dice)]),

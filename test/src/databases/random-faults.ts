@@ -41,6 +41,17 @@ const signalled =
         .forEach((pid) => sendSignal(pid, "SIGCONT"));
   };
 
+type Words = (node: string) => readonly string[];
+
+/** The command may be refused. */
+const commanded =
+  (begin: Words, end: Words): Fault =>
+  async ({ lab }, { name }) => {
+    await lab.run(name, ...begin(name), "--timeout", "20");
+    return () =>
+      lab.until(`\`${end(name).join(" ")}\``, async () => (await lab.run(name, ...end(name))).code === 0);
+  };
+
 const powerOff = untilStarted("power-off");
 
 /** With any one of these, the others go on serving. */
@@ -69,6 +80,22 @@ export const SURVIVABLE: Readonly<Record<string, Fault>> = {
     return () =>
       lab.until("the move to be cleared", async () => (await lab.run(name, "clear", "db")).code === 0);
   },
+  standby: commanded(
+    (node) => ["node", "standby", node],
+    (node) => ["node", "online", node],
+  ),
+  maintenance: commanded(
+    (node) => ["node", "maintenance", node],
+    (node) => ["node", "online", node],
+  ),
+  ban: commanded(
+    (node) => ["ban", "db", node],
+    () => ["clear", "db"],
+  ),
+  "new copy": async ({ lab }, { name }) => (
+    await lab.run(name, "recopy", "db", name, "--timeout", "1"),
+    NOTHING
+  ),
   "replaced daemon": async ({ lab }, { name }) => (await lab.run(name, "restart-daemon"), NOTHING),
 };
 

@@ -45,7 +45,7 @@ const streams = (lab: Lab, names: string): Promise<boolean> =>
   answers(
     lab,
     ADDRESS,
-    "select string_agg(application_name, ' ' order by application_name) from pg_stat_replication where state = 'streaming'",
+    "select string_agg(split_part(application_name, '/', 1), ' ' order by application_name) from pg_stat_replication where state = 'streaming'",
     names,
   );
 

@@ -1,5 +1,6 @@
 // Behaviour of PostgreSQL that has cost other cluster managers rows or availability.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { freezeDisk } from "../lab-kit/frozen-disk.js";
 import { sendSignal } from "../lab-kit/host.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { formCluster } from "../lab-kit/init-and-join.js";
@@ -94,7 +95,7 @@ describeInLab("PostgreSQL", () => {
       await set(other(primary), "primary_conninfo = ''");
       await expect
         .poll(() => native.sql(primary, "show synchronous_standby_names"), SOON)
-        .toMatch(/^ANY 1 \("\w+", "\w+"\)$/);
+        .toMatch(/^ANY 1 \("\w+\/\w+", "\w+\/\w+"\)$/);
       await pause(6000);
       await expectWhole();
     });
@@ -240,6 +241,25 @@ describeInLab("PostgreSQL", () => {
       await expect.poll(refusal, SOON).toContain("rejects connection");
     },
   );
+
+  it("reports a disk that hangs, and moves away from it or fails over", { timeout: 600_000 }, async () => {
+    const [native, alpha, bravo] = await openPair({ hasLoopDisks: true });
+    for (const [primary, standby] of [
+      [alpha, bravo],
+      [bravo, alpha],
+    ] as const) {
+      const thaw = await freezeDisk(native.lab, primary.name, DISK);
+      await expect
+        .poll(async () => (await native.lab.run(standby.name, "status")).stdout, SOON)
+        .toMatch(/acknowledges no write: the disk of/);
+      if (primary === bravo) await native.lab.systole(standby.name, "move", "db", "--timeout", "20");
+      await native.writesAgain();
+      expect(native.primary()).toBe(standby);
+      await thaw();
+      await native.whole();
+      expect(await native.lostRows()).toEqual([]);
+    }
+  });
 
   const FENCED = {
     files: powerFiles(TWO),

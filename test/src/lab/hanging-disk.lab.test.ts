@@ -1,7 +1,6 @@
 // Two real daemons, one of which has a disk that hangs: a frozen file system. Its peer must keep hearing it, and it must still start groups.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
+import { freezeDisk } from "../lab-kit/frozen-disk.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
@@ -21,9 +20,6 @@ const MOUNT = `
   for path in /etc/ha.d /var/lib/systole /var/log; do
     mkdir -p $path ${DISK}$path && cp -a $path/. ${DISK}$path && mount --bind ${DISK}$path $path || exit
   done`;
-/** Thaws at the end of its input, also when the test is killed: nothing can end a process that waits for a frozen disk. */
-const FREEZE =
-  'exec 3<"$0"; fsfreeze --freeze /dev/fd/3 && echo frozen; read -r _; fsfreeze --unfreeze /dev/fd/3';
 
 /** Configuration, state, journal and logs of `alpha` are on a disk that takes no writes from now on. */
 async function withFrozenAlpha(nodes: readonly string[] = TWO): Promise<{
@@ -49,12 +45,7 @@ async function withFrozenAlpha(nodes: readonly string[] = TWO): Promise<{
   );
   // A new daemon writes the agreed configuration after its groups have started. A reload waits for that.
   await lab.systole("alpha", "reload");
-  const keeper = spawn("sh", ["-c", FREEZE, `/proc/${String(host.pid)}/root${DISK}`], { detached: true });
-  const ended = once(keeper, "exit");
-  const thaw = () => (keeper.stdin.end(), ended);
-  lab.onClose(thaw);
-  await once(keeper.stdout, "data");
-  return { lab, thaw };
+  return { lab, thaw: await freezeDisk(lab, "alpha", DISK) };
 }
 
 async function deathsSeenByBravo(lab: Lab): Promise<readonly string[]> {

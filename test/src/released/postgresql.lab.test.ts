@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { ADDRESS } from "../databases/database.js";
+import { NativeLab } from "../databases/native-lab.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
 import { hasProgram, labParent } from "../lab-kit/requirements.js";
@@ -70,6 +71,36 @@ describeInLab("the PostgreSQL cluster of 1.1.0", () => {
       await answers("select count(*) from upgraded", "101");
       expect(await sql("delete from upgraded")).toBe("");
       expect(lab.holdersOf(ADDRESS).filter((name) => name !== primary)).toHaveLength(1);
+    },
+    1_000_000,
+  );
+
+  it.runIf(hasProgram("pg_ctlcluster") && process.getuid?.() === 0)(
+    "changes between the names of nodes and of copies while it serves",
+    async () => {
+      const released = programAt(await releasedLauncher("1.1.0"));
+      const native = await NativeLab.open({ nodes: NODES });
+      const { lab } = native;
+      onTestFinished(() => lab.close());
+      native.write();
+      for (const [program, names] of [
+        [released, /\("\w+", "\w+"\)/],
+        ["systole", /\("\w+\/\w+", "\w+\/\w+"\)/],
+      ] as const) {
+        for (const node of lab.nodes) {
+          await lab.inject({ kind: "stop", node: node.name });
+          node.become(program);
+          await node.start();
+          await native.whole();
+          await native.writesAgain();
+        }
+        const inForce = async () => native.sql(await native.whole(), "show synchronous_standby_names");
+        await expect.poll(inForce, { timeout: 60_000 }).toMatch(names);
+      }
+      expect(await native.lostRows()).toEqual([]);
+      expect(lab.nodes.map((node) => node.logTail(1e6).split("replica.copied").length - 1)).toEqual([
+        0, 1, 1,
+      ]);
     },
     1_000_000,
   );

@@ -21,7 +21,8 @@ const servers = async (machine: Machine): Promise<string> =>
   machine.must("pgrep -f '^/usr/lib/postgresql/.*/postgres '");
 
 async function expectStandby({ name }: Machine): Promise<void> {
-  const names = "select application_name from pg_stat_replication where state = 'streaming'";
+  const names =
+    "select split_part(application_name, '/', 1) from pg_stat_replication where state = 'streaming'";
   await expect.poll(() => query(names), PATIENCE).toBe(name);
 }
 

@@ -1,11 +1,9 @@
 // One random life of a replicated resource. At first everything goes wrong, and placement orders anything of any node at any time. Then all is mended,
 // and placement follows the scores. No acknowledged write may be lost, and in the end all copies must follow one primary without an operator.
-import { type ModelNode, ModelCluster, SPEC } from "./model-cluster.js";
+import { type ModelNode, ModelCluster, REPEAT_MS, SPEC } from "./model-cluster.js";
 import { Timeline } from "./timeline.js";
 
-const NAMES = ["alpha", "bravo", "charlie", "delta", "echo"];
-const TICK_MS = 50;
-const REPEAT_MS = 500;
+export const NAMES = ["alpha", "bravo", "charlie", "delta", "echo"];
 const FAULTS_MS = 60_000;
 const RECOVERY_MS = 120_000;
 
@@ -37,10 +35,6 @@ export async function live(seed: number): Promise<Life> {
     shape.consensus !== "never",
     shape.hasFencing === true,
   );
-  const every = (pauseMs: number, work: () => void): void =>
-    time.after(pauseMs, () => (work(), every(pauseMs, work)));
-  every(TICK_MS, () => cluster.tick());
-  every(REPEAT_MS, () => cluster.repeat());
   const pace = time.pick([300, 1000, 3000]);
   if (await recovers(cluster, time)) {
     cluster.slowestMs = time.pick([100, 1000, 5000]);
@@ -92,16 +86,20 @@ function inject(cluster: ModelCluster, time: Timeline, isDisputed: boolean): voi
   ])();
 }
 
-function restart(cluster: ModelCluster, node: ModelNode): void {
+export function restart(cluster: ModelCluster, node: ModelNode): void {
   cluster.startDaemon(node);
   order(node, "start");
 }
 
-function order({ daemon }: ModelNode, action: "start" | "stop" | "promote" | "demote"): void {
+export function order(
+  { daemon }: ModelNode,
+  action: "start" | "stop" | "promote" | "demote",
+  then?: () => void,
+): void {
   if (daemon === undefined) return;
   daemon.operation.abort();
   daemon.operation = new AbortController();
-  void daemon.agent[action]?.(SPEC, daemon.operation.signal);
+  void daemon.agent[action]?.(SPEC, daemon.operation.signal).then(then);
 }
 
 /** Mends everything, and promotes by the scores as placement does. */

@@ -10,10 +10,12 @@ import type {
 } from "../../../ports/index.js";
 import type { ClusterModel } from "../../cluster-model.js";
 import { Replicas } from "../replicas.js";
-import { ModelServer, type Surroundings } from "./model-server.js";
+import { ModelServer, refuse, type Surroundings } from "./model-server.js";
 import type { Timeline } from "./timeline.js";
 
 export const SPEC: ResourceSpec = { name: "db", args: [], parameters: {} };
+export const REPEAT_MS = 500;
+const TICK_MS = 50;
 const KEY = "replication/db";
 
 export interface Daemon {
@@ -31,12 +33,19 @@ export interface ModelNode {
   readonly server: ModelServer;
   readonly disk: Map<string, Uint8Array>;
   daemon: Daemon | undefined;
+  /** Its copy of the cluster record, which lasts when its daemon ends. */
+  recorded: VersionedValue;
+  isDiskFull: boolean;
+  isMaintained: boolean;
   /** What this node believes. */
   hasConsensus: boolean;
 }
 
 export class ModelCluster {
-  readonly nodes: readonly ModelNode[];
+  nodes: readonly ModelNode[];
+  /** The servers of deleted nodes, which may run on. */
+  readonly leftovers: ModelServer[] = [];
+  resources = [SPEC];
   /** `from to`: messages of daemons, or connections of servers, do not get through. */
   readonly cuts = { daemons: new Set<string>(), servers: new Set<string>() };
   /** The longest time that anything takes now and then, and the share of steps that fail. */
@@ -46,33 +55,62 @@ export class ModelCluster {
   readonly complaints: string[] = [];
   readonly events: string[] = [];
   private record: VersionedValue = { value: undefined, version: 0 };
+  private era = 1;
   private entries = 0;
   /** By link: messages do not overtake each other. */
   private readonly arrivals = new Map<string, number>();
 
   constructor(
-    private readonly time: Timeline,
+    readonly time: Timeline,
     names: readonly string[],
-    hasConsensus: boolean,
+    private readonly hasConsensus: boolean,
     readonly hasFencing: boolean,
   ) {
+    this.nodes = names.map((name, index) => this.newNode(name, index === 1));
+    time.every(TICK_MS, () => this.tick());
+    time.every(REPEAT_MS, () => this.repeat());
+  }
+
+  /** `byForce`: the record goes on with what the remaining nodes have of it. */
+  delete(gone: readonly ModelNode[], byForce = false): void {
+    for (const node of gone) this.killDaemon(node);
+    this.leftovers.push(...gone.map(({ server }) => server));
+    this.nodes = this.nodes.filter((node) => !gone.includes(node));
+    if (!byForce) return;
+    const [latest] = this.nodes
+      .flatMap(({ recorded, daemon }) => [recorded, daemon?.recorded ?? recorded])
+      .toSorted((one, other) => other.version - one.version);
+    [this.record, this.era] = [{ value: latest?.value, version: this.record.version + 1 }, this.era + 1];
+    for (const { daemon } of this.nodes) if (daemon !== undefined) daemon.recorded = this.record;
+  }
+
+  join(name: string): ModelNode {
+    this.nodes = [...this.nodes, this.newNode(name, false)];
+    return this.node(name);
+  }
+
+  private newNode(name: string, isUsed: boolean): ModelNode {
+    const { time, hasConsensus } = this;
     const around: Surroundings = {
       work: (signal) => this.work(signal),
       sleep: (signal) => time.sleep(20, signal),
       reach: (from, to) =>
         this.cuts.servers.has(`${from} ${to}`) || this.cuts.servers.has(`${to} ${from}`)
           ? undefined
-          : this.node(to).server,
+          : this.nodes.find((one) => one.name === to)?.server,
       newEntry: () => (this.entries += 1),
       acknowledge: (node, log) => this.acknowledge(node, log),
     };
-    this.nodes = names.map((name, index) => ({
+    return {
       name,
       hasConsensus,
-      server: new ModelServer(name, index === 1, around),
+      server: new ModelServer(name, isUsed, around),
       disk: new Map(),
       daemon: undefined,
-    }));
+      recorded: { value: undefined, version: 0 },
+      isDiskFull: false,
+      isMaintained: false,
+    };
   }
 
   node(name: string): ModelNode {
@@ -80,15 +118,15 @@ export class ModelCluster {
   }
 
   /** Servers work, clients write to every one that takes writes, and daemons tell each other what they know. */
-  tick(): void {
-    for (const from of this.nodes) {
-      if (this.time.chance(0.7)) from.server.write();
-      if (this.time.chance(0.8)) from.server.advance(this.time.pick([0.5, 1, 1]));
+  private tick(): void {
+    for (const server of [...this.nodes.map((node) => node.server), ...this.leftovers]) {
+      if (this.time.chance(0.7)) server.write();
+      if (this.time.chance(0.8)) server.advance(this.time.pick([0.5, 1, 1]));
     }
   }
 
   /** Repeats what may have been lost, and declares dead what is not heard. */
-  repeat(): void {
+  private repeat(): void {
     for (const from of this.nodes) {
       for (const to of this.nodes) if (to !== from) this.tell(from, to);
       this.learnRecord(from);
@@ -99,13 +137,13 @@ export class ModelCluster {
     if (node.daemon !== undefined) return;
     const { time } = this;
     const { name: self, disk } = node;
-    const model = {
+    const model = (): unknown => ({
       self,
       nodes: this.nodes.map(({ name }) => name),
       groups: [],
-      resources: [SPEC],
+      resources: this.resources,
       providers: { fenceDevices: this.hasFencing ? ["power"] : [] },
-    };
+    });
     const ifAlive = async (effect: () => void): Promise<void> => {
       await this.work();
       if (node.daemon === daemon) effect();
@@ -116,7 +154,8 @@ export class ModelCluster {
       processes: {},
       store: {
         read: async (name) => disk.get(name),
-        write: (name, bytes) => ifAlive(() => disk.set(name, bytes)),
+        write: (name, bytes) =>
+          ifAlive(() => (node.isDiskFull ? refuse("the disk is full") : disk.set(name, bytes))),
         remove: async () => undefined,
       },
       attributes: {
@@ -130,7 +169,7 @@ export class ModelCluster {
       values: {
         compareAndSet: (...[, version, value, signal]) => this.compareAndSet(node, version, value, signal),
       } as ClusterValues,
-      model: () => model as unknown as ClusterModel,
+      model: () => model() as ClusterModel,
       view: () => this.viewOf(node, daemon),
       event: ({ name, fields }) =>
         void this.events.push(`${Math.round(time.nowMs())} ${self} ${name} ${JSON.stringify(fields)}`),
@@ -140,7 +179,8 @@ export class ModelCluster {
       replicas,
       agent,
       attributes: { [self]: {} },
-      recorded: { value: undefined, version: 0 },
+      // A node knows an era together with the record that began it.
+      recorded: this.era > 1 ? this.record : { value: undefined, version: 0 },
       operation: new AbortController(),
     };
     node.daemon = daemon;
@@ -150,6 +190,8 @@ export class ModelCluster {
   killDaemon(node: ModelNode): void {
     node.daemon?.operation.abort();
     void node.daemon?.replicas.close();
+    if (node.daemon && node.daemon.recorded.version > node.recorded.version)
+      node.recorded = node.daemon.recorded;
     node.daemon = undefined;
   }
 
@@ -166,6 +208,9 @@ export class ModelCluster {
     const nodes = this.nodes.map(({ name }) => ({ name, state: name in attributes ? "active" : "dead" }));
     const record = {
       version: recorded.version,
+      modes: Object.fromEntries(
+        this.nodes.map(({ name, isMaintained }) => [name, isMaintained && "maintenance"]),
+      ),
       values: recorded.value === undefined ? {} : { [KEY]: recorded },
     };
     const view = {
@@ -173,7 +218,7 @@ export class ModelCluster {
       nodes,
       record,
       attributes: { reboot: attributes },
-      agreement: { by: hasConsensus ? "consensus" : "merge" },
+      agreement: { by: hasConsensus ? "consensus" : "merge", era: this.era, leader: self },
     };
     return view as unknown as ClusterView;
   }

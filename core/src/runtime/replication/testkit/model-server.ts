@@ -12,7 +12,7 @@ import type {
 export interface Surroundings {
   /** Takes a random time, and now and then fails. */
   work(signal: AbortSignal): Promise<void>;
-  sleep(signal: AbortSignal): Promise<void>;
+  sleep(signal?: AbortSignal): Promise<void>;
   /** Undefined: there is no connection to its server. */
   reach(from: string, to: string): ModelServer | undefined;
   newEntry(): number;
@@ -23,44 +23,56 @@ export interface Surroundings {
 export class ModelServer {
   /** On the disk. */
   identity: string | undefined;
+  copyId: string;
   log: number[] = [];
   isPrimary = true;
   confirmers: Confirmers = { nodes: [], count: 0 };
   /** In memory. */
   state: "stopped" | "starting" | "running" = "stopped";
   isFrozen = false;
+  /** Its disk hangs: it answers, but writes nothing, and no step of its agent ends. */
+  isHung = false;
+  /** It applies nothing. */
+  isHeldUp = false;
   private applied = 0;
-  private source: string | undefined;
+  private source: CopySource | undefined;
   /** By standby: how much it has confirmed. */
   private flushed = new Map<string, number>();
-  private streaming = new Set<string>();
+  private streaming = new Map<string, ModelServer>();
   /** Positions of the writes whose clients wait. */
   private waiting: number[] = [];
 
   constructor(
     readonly name: string,
-    readonly isUsed: boolean,
+    public isUsed: boolean,
     private readonly around: Surroundings,
   ) {
-    this.identity = name;
+    this.identity = this.copyId = String(around.newEntry());
   }
 
   crash(): void {
     [this.state, this.isFrozen, this.waiting, this.source] = ["stopped", false, [], undefined];
-    [this.flushed, this.streaming] = [new Map(), new Set()];
+    [this.flushed, this.streaming] = [new Map(), new Map()];
+  }
+
+  /** As an operator may in maintenance. */
+  promoteByHand(): void {
+    [this.isPrimary, this.confirmers, this.source] = [true, { nodes: [], count: 0 }, undefined];
   }
 
   write(): void {
-    if (this.isPrimary && this.answers()) this.waiting.push(this.log.push(this.around.newEntry()));
+    if (this.isPrimary && !this.isHung && this.answers())
+      this.waiting.push(this.log.push(this.around.newEntry()));
   }
 
   /** `share`: of what it lacks, and of what it has not applied. */
   advance(share: number): void {
-    if (this.state === "stopped" || this.isFrozen) return;
+    if (this.state === "stopped" || this.isFrozen || this.isHung) return;
     this.state = "running";
     if (this.isPrimary) return this.release();
-    this.applied += Math.ceil((this.log.length - this.applied) * share);
-    const source = this.source === undefined ? undefined : this.around.reach(this.name, this.source);
+    if (!this.isHeldUp) this.applied += Math.ceil((this.log.length - this.applied) * share);
+    if (this.source === undefined) return;
+    const [{ self }, source] = [this.source, this.around.reach(this.name, this.source.node)];
     // As in PostgreSQL, a standby that has diverged gets nothing.
     if (
       source?.answers() !== true ||
@@ -74,8 +86,8 @@ export class ModelServer {
         this.log.length + Math.ceil((source.log.length - this.log.length) * share),
       ),
     );
-    if (source.isPrimary) source.flushed.set(this.name, this.log.length);
-    if (source.isPrimary && this.log.length === source.log.length) source.streaming.add(this.name);
+    if (source.isPrimary) source.flushed.set(self, this.log.length);
+    if (source.isPrimary && this.log.length === source.log.length) source.streaming.set(self, this);
   }
 
   /** Each step takes time before its effect and after it, so a daemon can end in between. */
@@ -83,6 +95,8 @@ export class ModelServer {
     const { around } = this;
     const step = async <Value>(signal: AbortSignal, effect: () => Value): Promise<Value> => {
       await around.work(signal);
+      while (this.isHung) await around.sleep();
+      signal.throwIfAborted();
       const value = effect();
       await around.work(signal);
       return value;
@@ -107,7 +121,7 @@ export class ModelServer {
       stop: operation(() => this.crash()),
       inspect: async () => this.inspect(),
       found: (_, signal) => step(signal, () => undefined),
-      follow: (_, source, signal) => onServer(signal, () => void (this.source = source?.node)),
+      follow: (_, source, signal) => onServer(signal, () => void (this.source = source)),
       lead: (_, confirmers, signal) =>
         onServer(signal, () => {
           [this.isPrimary, this.confirmers, this.source] = [true, confirmers, undefined];
@@ -138,29 +152,34 @@ export class ModelServer {
     for (let count = 0; count < 5; count += 1) await this.around.work(signal);
     primary();
     [this.identity, this.log, this.isPrimary] = [identity, log.slice(0, length), false];
+    [this.copyId, this.isUsed] = [String(this.around.newEntry()), true];
     await this.around.work(signal);
     return true;
   }
 
   private inspect(): CopyState {
-    const { identity, isPrimary, isUsed, state, confirmers, log } = this;
-    const ofData = identity === undefined ? {} : { identity, isPrimary, isUsed };
+    const { identity, copyId, isPrimary, isUsed, state, confirmers, log } = this;
+    const ofData = {
+      ...(identity !== undefined && { identity, copyId, isPrimary, isUsed }),
+      ...(this.isHung && state === "running" && { stall: "its disk hangs" }),
+    };
     if (this.isFrozen || state !== "running") return { ...ofData, server: this.isFrozen ? "silent" : state };
     if (!isPrimary)
       return {
         ...ofData,
         server: state,
         position: this.applied,
+        ...(this.source === undefined && { receivedUpTo: log.length }),
         isDrained: this.source === undefined && this.applied === log.length,
       };
-    for (const node of this.streaming)
-      if (this.around.reach(this.name, node)?.source !== this.name) this.streaming.delete(node);
+    for (const [self, { name, source }] of this.streaming)
+      if (source?.self !== self || this.around.reach(name, source.node) !== this) this.streaming.delete(self);
     return {
       ...ofData,
       server: state,
       position: log.length,
       confirmers,
-      followers: Object.fromEntries([...this.streaming].map((node) => [node, 0])),
+      followers: Object.fromEntries([...this.streaming].map(([self]) => [self, 0])),
     };
   }
 
@@ -183,6 +202,6 @@ export class ModelServer {
   }
 }
 
-function refuse(reason: string): never {
+export function refuse(reason: string): never {
   throw new Error(reason);
 }

@@ -37,6 +37,10 @@ export class Timeline implements Clock {
     this.wakeAt(this.atMs + delayMs, wake);
   }
 
+  every(pauseMs: number, work: () => void): void {
+    this.after(pauseMs, () => (work(), this.every(pauseMs, work)));
+  }
+
   /** Rejects when the signal aborts. */
   async sleep(forMs: number, signal: AbortSignal = NEVER): Promise<void> {
     await (signal === NEVER

@@ -1,0 +1,168 @@
+// Histories of faults and commands in which a write could be lost, or a copy could hold the others up. Each begins with the primary on bravo.
+import { expect, it, onTestFinished } from "vitest";
+import { order, restart } from "./testkit/life.js";
+import { SPEC } from "./testkit/model-cluster.js";
+import { OperatedCluster, type Shape } from "./testkit/operated-cluster.js";
+
+async function open(shape: Shape) {
+  const cluster = await OperatedCluster.open(shape);
+  onTestFinished(() => expect(cluster.complaints.slice(0, 1)).toEqual([]));
+  const [alpha, bravo, charlie] = [cluster.node("alpha"), cluster.node("bravo"), cluster.node("charlie")];
+  return { cluster, time: cluster.time, alpha, bravo, charlie };
+}
+
+const PAIRS = ["two nodes and a witness", "two nodes with fencing"] as const;
+
+it("takes no confirmation from a replaced machine", async () => {
+  const { cluster, time, alpha, bravo } = await open("two nodes and a witness");
+  const { server } = cluster.replace(alpha);
+  expect(await cluster.becomesWhole()).toBe(true);
+  server.isFrozen = true;
+  await time.run(2000);
+  cluster.powerOff(bravo);
+  server.isFrozen = false;
+  expect(await cluster.serves(20_000)).toBe(true);
+});
+
+it("fails over while a standby is in maintenance", async () => {
+  const { cluster, time, bravo, charlie } = await open("three nodes");
+  charlie.isMaintained = true;
+  await time.run(3000);
+  cluster.powerOff(bravo);
+  expect(await cluster.serves(15_000)).toBe(true);
+});
+
+it("does not wait until another standby has applied its log", async () => {
+  const { cluster, time, bravo, charlie } = await open("three nodes");
+  charlie.server.isHeldUp = true;
+  await time.run(3000);
+  cluster.powerOff(bravo);
+  expect(await cluster.serves(15_000)).toBe(true);
+});
+
+it("promotes the standby that is ahead if the other cannot fetch from it", async () => {
+  const { cluster, time, bravo } = await open("three nodes");
+  cluster.cuts.servers.add("alpha charlie").add("alpha bravo");
+  await time.run(500);
+  cluster.powerOff(bravo);
+  expect(await cluster.serves(25_000)).toBe(true);
+});
+
+it.each([...PAIRS, "two nodes alone"] as const)(
+  "reports a disk that hangs, and fails over, on %s",
+  async (shape) => {
+    const { cluster, time, bravo } = await open(shape);
+    bravo.server.isHung = true;
+    await time.run(7000);
+    expect(cluster.view()).toMatchObject({ primary: "bravo", outage: "its disk hangs" });
+    expect(await cluster.serves(20_000)).toBe(false);
+    expect(await cluster.serves(15_000)).toBe(true);
+    bravo.server.isHung = false;
+    expect(await cluster.becomesWhole()).toBe(true);
+  },
+);
+
+it.each([0, 6000])("moves a primary whose disk has hung for %i ms", async (forMs) => {
+  const { cluster, time, alpha, bravo } = await open("three nodes");
+  bravo.server.isHung = true;
+  await time.run(forMs);
+  cluster.preferred = alpha;
+  expect(await cluster.serves(14_000)).toBe(true);
+});
+
+it("keeps a primary whose disk is only slow", async () => {
+  const { cluster, time, bravo } = await open("two nodes and a witness");
+  const { term } = cluster.view() ?? {};
+  for (const isHung of [true, false, true, false]) {
+    bravo.server.isHung = isHung;
+    await time.run(isHung ? 20_000 : 1500);
+  }
+  expect(cluster.view()).toMatchObject({ primary: "bravo", term });
+});
+
+it("lets its standby stop and return although the primary cannot save", async () => {
+  const { cluster, alpha, bravo } = await open("two nodes and a witness");
+  bravo.isDiskFull = true;
+  await cluster.stop(alpha);
+  expect(await cluster.serves(5000)).toBe(true);
+  restart(cluster, alpha);
+  expect(await cluster.becomesWhole()).toBe(true);
+  cluster.powerOff(alpha);
+  expect(await cluster.serves(15_000)).toBe(true);
+});
+
+it.each(PAIRS.flatMap((shape) => ["alpha", "bravo"].map((name) => [shape, name] as const)))(
+  "waits for an operator when the node that went on alone is deleted, on %s, with %s left",
+  async (shape, name) => {
+    const { cluster } = await open(shape);
+    const [left, gone] = [cluster.node(name), cluster.node(name === "alpha" ? "bravo" : "alpha")];
+    cluster.powerOff(left);
+    expect(await cluster.serves(20_000)).toBe(true);
+    cluster.powerOff(gone);
+    cluster.delete([gone], true);
+    restart(cluster, left);
+    expect(await cluster.serves(15_000)).toBe(false);
+    expect(cluster.view()?.mayLose).toMatch(new RegExp(`^all that ${gone.name} has .* since 1970`));
+    await cluster.acceptLoss(left);
+    expect(await cluster.serves(15_000)).toBe(true);
+  },
+);
+
+it("waits for an operator after a switchover by hand, also while that node is off", async () => {
+  const { cluster, alpha, bravo } = await open("three nodes");
+  for (const node of cluster.nodes) node.isMaintained = true;
+  alpha.server.log = [...bravo.server.log];
+  bravo.server.crash();
+  alpha.server.promoteByHand();
+  await cluster.time.run(5000);
+  cluster.powerOff(alpha);
+  for (const node of cluster.nodes) node.isMaintained = false;
+  expect(await cluster.serves(15_000)).toBe(false);
+  restart(cluster, alpha);
+  expect(await cluster.serves(10_000)).toBe(false);
+  expect(cluster.view()?.why).toContain("alpha was promoted or restored by hand");
+  await cluster.acceptLoss(alpha);
+  expect(await cluster.becomesWhole()).toBe(true);
+});
+
+it("serves a backup that was restored over an interrupted copy", async () => {
+  const { cluster, time, alpha, bravo } = await open("two nodes and a witness");
+  const backup = { identity: bravo.server.identity, copyId: "restored", isPrimary: true };
+  void alpha.daemon?.replicas.order(SPEC.name, "copy");
+  await time.run(10_000, () => alpha.server.identity === undefined);
+  cluster.powerOff(bravo);
+  await time.run(10_000);
+  expect(await cluster.acceptLoss(alpha)).toBe(false);
+  Object.assign(alpha.server, backup);
+  await time.run(2000);
+  await cluster.acceptLoss(alpha);
+  expect(await cluster.serves(15_000)).toBe(true);
+});
+
+it("does not take a restored backup for the primary's data", async () => {
+  const { cluster, bravo } = await open("two nodes alone");
+  cluster.powerOff(bravo);
+  Object.assign(bravo.server, { copyId: "restored", log: bravo.server.log.slice(0, 5) });
+  restart(cluster, bravo);
+  expect(await cluster.serves(15_000)).toBe(false);
+});
+
+it.each([true, false])("founds another database only if the resource was removed: %s", async (isRemoved) => {
+  const { cluster, time } = await open("two nodes and a witness");
+  for (const node of cluster.nodes) order(node, "stop");
+  if (isRemoved) cluster.resources = [];
+  await time.run(15_000);
+  [cluster.resources, cluster.acknowledged] = [[SPEC], []];
+  for (const node of cluster.nodes) {
+    cluster.powerOff(node);
+    Object.assign(node.server, {
+      identity: node.name,
+      copyId: "new",
+      isUsed: node.name === "alpha",
+      isPrimary: true,
+      log: [],
+    });
+    restart(cluster, node);
+  }
+  expect(await cluster.becomesWhole(16_000)).toBe(isRemoved);
+});
