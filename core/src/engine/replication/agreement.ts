@@ -1,15 +1,6 @@
 // When a ballot or a sync set counts. With consensus that is when the cluster record has it. Without, every node must have it on its disk, which is a
 // quorum that meets any other, so nodes need not agree on which of the two applies. Of two nodes with fencing, one that is fenced is excused.
-import {
-  type Facts,
-  heardPeers,
-  type Memory,
-  type Note,
-  type Peer,
-  type ReplicaStep,
-  save,
-  wait,
-} from "./facts.js";
+import { type Facts, heardPeers, type Note, type Peer, type ReplicaStep, save, wait } from "./facts.js";
 import {
   compareSyncSets,
   isSameBallot,
@@ -20,8 +11,8 @@ import {
 } from "./sync-set.js";
 
 /** The step that saves what the record or a peer knows better. Undefined: they know nothing new. */
-export function learnStep(facts: Facts, { cannotSave }: Memory): ReplicaStep | undefined {
-  const { note } = facts;
+export function learnStep(facts: Facts): ReplicaStep | undefined {
+  const { note, cannotSave } = facts;
   const latest = latestKnown(facts);
   if (isSameLedger(note, latest)) return undefined;
   if (compareSyncSets(note.syncSet, latest.syncSet) === 0) return save(facts, latest);
@@ -53,6 +44,8 @@ export function latestKnown(facts: Facts): Ledger {
   return latestOf([recorded, ...heardPeers(facts).map(({ report }) => report), note]);
 }
 
+export const CANNOT_SAVE = "cannot write to its state directory";
+
 type Surroundings = Pick<Facts, "peers" | "hasConsensus" | "hasFencing">;
 
 /** Whether the nodes can agree while one is missing. Otherwise a standby never takes over by itself. */
@@ -70,7 +63,9 @@ function isExcused({ report, isFenced }: Peer, { hasFencing, peers }: Surroundin
 /** Why this node cannot begin an election now. Undefined: it can. */
 export function whyNoElection(facts: Surroundings): string | undefined {
   const missing = facts.peers.filter((peer) => peer.report === undefined && !isExcused(peer, facts));
-  if (facts.hasConsensus || missing.length === 0) return undefined;
+  if (facts.hasConsensus) return undefined;
+  const unable = heardPeers(facts).find(({ report }) => report.cannotSave);
+  if (missing.length === 0) return unable && `${unable.name} ${CANNOT_SAVE}`;
   const names = missing.map(({ name }) => name).join(", ");
   return canAgreeWithoutOne(facts)
     ? `${names} is not heard, and may have gone on alone`

@@ -1,7 +1,7 @@
 // Whether a copy can be elected without a loss. The election, the promotion scores and the forecast all ask here.
-import { isCommitted, whyNoElection } from "./agreement.js";
+import { CANNOT_SAVE, isCommitted, whyNoElection } from "./agreement.js";
 import { isOnNode, namesOfCopy, nodesOf } from "./copy-names.js";
-import { type Facts, type HeardPeer, heardPeers, REPLICATION_LIMITS, type Report } from "./facts.js";
+import { type Facts, type HeardPeer, heardPeers } from "./facts.js";
 import { covers, isSameBallot, type SyncSet } from "./sync-set.js";
 
 /** What a copy with current data knows. For a forecast, its report stands for its note. */
@@ -20,7 +20,15 @@ export function whyNotElectable(candidacy: Candidacy, syncSet: SyncSet): string 
 
 /** The peers that would seal themselves for a new ballot. */
 export function sealable(facts: Pick<Facts, "peers">): readonly HeardPeer[] {
-  return heardPeers(facts).filter(({ report, isMaintained }) => report.isAvailable && !isMaintained);
+  return heardPeers(facts).filter((peer) => whyNotSealed(peer) === undefined);
+}
+
+function whyNotSealed({ name, report, isMaintained }: HeardPeer): string | undefined {
+  if (report.data !== "current") return `${name} has other data now`;
+  if (isMaintained) return `the copy on ${name} is in maintenance`;
+  if (report.cannotSave === true) return `${name} ${CANNOT_SAVE}`;
+  if (report.isAvailable) return undefined;
+  return `the copy on ${name} ${report.state === "failed" ? "has failed" : "is stopped"}`;
 }
 
 export function namesOf(peers: readonly HeardPeer[]): readonly string[] {
@@ -35,8 +43,10 @@ export function whyUncovered(
 ): string | undefined {
   if (covers(available, syncSet)) return undefined;
   const missing = nodesOf([syncSet.leader, ...syncSet.nodes.filter((name) => !available.includes(name))]);
-  const held = heardPeers({ peers }).find(({ name, isMaintained }) => isMaintained && missing.includes(name));
-  return `only ${missing.join(" or ")} may have the latest writes${held ? `, and the copy on ${held.name} is in maintenance` : ""}`;
+  const [why] = heardPeers({ peers }).flatMap((peer) =>
+    missing.includes(peer.name) ? (whyNotSealed(peer) ?? []) : [],
+  );
+  return `only ${missing.join(" or ")} may have the latest writes${why === undefined ? "" : `, and ${why}`}`;
 }
 
 /** Why there may be acknowledged writes of which the sync set knows nothing. No seal helps then: an operator must decide. */
@@ -86,12 +96,4 @@ export function mayHaveGoneOn(candidacy: Candidacy, syncSet: SyncSet): readonly 
 
 export function isOfFormerEra(syncSet: SyncSet, { era }: Pick<Facts, "era">): boolean {
   return (syncSet.era ?? era) < era;
-}
-
-/** Whether the standby of this name could take over from the primary at once. */
-export function keepsUp(name: string, { followers, stuckFollowers, confirmers }: Report): boolean {
-  // A server that hangs names no followers.
-  if (followers === undefined) return confirmers?.nodes.includes(name) === true;
-  const isStuck = stuckFollowers?.includes(name) === true;
-  return !isStuck && (followers[name] ?? Infinity) <= REPLICATION_LIMITS.nearBytes;
 }

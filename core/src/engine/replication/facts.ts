@@ -58,6 +58,7 @@ export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemo
   readonly isNew?: boolean | undefined;
   /** See `isForked`. */
   readonly isForked?: boolean | undefined;
+  readonly cannotSave?: boolean | undefined;
   /** Why this primary acknowledges no write. */
   readonly outage?: string | undefined;
   readonly state: ReplicaState;
@@ -107,6 +108,8 @@ export interface Facts {
   /** The value in the cluster record, as far as this node has learnt it. */
   readonly recorded: Ledger | undefined;
   readonly note: Note;
+  /** The disk of the note is full or hangs, so this node can promise nothing. */
+  readonly cannotSave: boolean;
   /** Observed after the last step of the agent has ended. */
   readonly copy: CopyState;
   /** What placement wants of this copy. Any number of nodes may believe at once that they should be the primary. */
@@ -141,8 +144,6 @@ export interface Memory {
   detachedFor: Ballot | undefined;
   /** Since when this candidate has tried to fetch the log after `position`. */
   fetching: { readonly position: number; readonly sinceMs: number } | undefined;
-  /** The last attempt to save the note has failed. */
-  cannotSave: boolean;
   /** Since when this candidate has had every acknowledged write. */
   completeSinceMs: number | undefined;
   /** Those for which `confirm` has last succeeded. */

@@ -1,5 +1,6 @@
 // Whether placement should be offered this copy as the primary. Safety does not depend on it.
-import { keepsUp, sealable, whyNotElectable } from "./electable.js";
+import { whyNoElection } from "./agreement.js";
+import { sealable, whyNotElectable } from "./electable.js";
 import { hasOpenBallot, isFetchStuck } from "./election.js";
 import {
   type Facts,
@@ -17,7 +18,8 @@ export function isFit(facts: Facts, memory: Memory): boolean {
   const { self, note, copy, wish } = facts;
   if (note.syncSet === undefined || copy.server !== "running") return false;
   const primary = livePrimary(facts);
-  if (primary !== undefined) return keepsUp(ownName(facts), primary.report);
+  if (primary !== undefined)
+    return keepsUp(ownName(facts), primary.report) && !facts.cannotSave && whyNoElection(facts) === undefined;
   const isLeader = isEstablished(note) && note.ballot.leader === self;
   if (isLeader && (copy.isPrimary === true || mayResume(facts, note.syncSet, memory))) return true;
   // A candidate goes on fetching however far it is behind.
@@ -26,6 +28,7 @@ export function isFit(facts: Facts, memory: Memory): boolean {
     position - (copy.position ?? 0) > (isClosed || (mayLead && isFetchStuck(facts, memory)) ? 0 : nearBytes);
   return (
     !facts.isMaintained &&
+    !facts.cannotSave &&
     !sealable(facts).some(({ report }) => isOutOfReach(report)) &&
     whyNotElectable(facts, note.syncSet) === undefined
   );
@@ -34,4 +37,12 @@ export function isFit(facts: Facts, memory: Memory): boolean {
 export function givesWay(facts: Facts): boolean {
   const isBetter = ({ mayLead, obstacle }: Report): boolean => mayLead && obstacle === undefined;
   return facts.copy.obstacle !== undefined && sealable(facts).some(({ report }) => isBetter(report));
+}
+
+/** Whether the standby of this name could take over from the primary at once. */
+function keepsUp(name: string, { followers, stuckFollowers, confirmers }: Report): boolean {
+  // A server that hangs names no followers.
+  if (followers === undefined) return confirmers?.nodes.includes(name) === true;
+  const isStuck = stuckFollowers?.includes(name) === true;
+  return !isStuck && (followers[name] ?? Infinity) <= REPLICATION_LIMITS.nearBytes;
 }

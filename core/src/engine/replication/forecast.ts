@@ -1,17 +1,24 @@
 // Which copies could acknowledge writes after a loss. It asks the rules of the primary and of the election, from where each remaining copy stands.
-import { canAgreeWithoutOne, whyNoElection } from "./agreement.js";
+import { canAgreeWithoutOne, CANNOT_SAVE, whyNoElection } from "./agreement.js";
 import { nodesOf } from "./copy-names.js";
 import {
   type Candidacy,
   forksKnown,
-  keepsUp,
   mayHaveGoneOn,
   namesOf,
   sealable,
   whyNotElectable,
   whyUncovered,
 } from "./electable.js";
-import { type Facts, type HeardPeer, heardPeers, livePrimary, nameOf, type Peer } from "./facts.js";
+import {
+  type Facts,
+  type HeardPeer,
+  heardPeers,
+  livePrimary,
+  nameOf,
+  type Peer,
+  REPLICATION_LIMITS,
+} from "./facts.js";
 import { confirmersAmong, covers, implies, latestOf, type Ledger, type SyncSet } from "./sync-set.js";
 
 /** The cluster from outside: `peers` are all its nodes. */
@@ -45,7 +52,7 @@ export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
   const [copies, primary] = [after(before, loss), livePrimary({ ...before, note: ledger })];
   const whyNoRecord = copies.hasConsensus && loss.how !== "deleted" ? loss.whyNoRecord : undefined;
   if (primary !== undefined && !loss.nodes.includes(primary.name)) {
-    const why = whyNotGoingOn(primary, copies, syncSet, { ...loss, whyNoRecord });
+    const why = whyNotGoingOn(primary, copies, syncSet, whyNoRecord);
     return why === undefined ? { primaries: [primary.name] } : { primaries: [], why };
   }
   const candidates = sealable(copies).filter(({ report }) => !report.isLeaving);
@@ -53,13 +60,16 @@ export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
     (one) =>
       whyNotElectable(candidacyOf(one, copies, ledger), syncSet) ??
       whyNoRecord ??
-      (primary === undefined || keepsUp(nameOf(one), primary.report) ? undefined : `${one.name} is behind`),
+      ((primary?.report.followers?.[nameOf(one)] ?? 0) > REPLICATION_LIMITS.nearBytes
+        ? `${one.name} is far behind`
+        : undefined),
   );
   const primaries = candidates.flatMap(({ name }, index) => (obstacles[index] === undefined ? name : []));
   if (primaries.length > 0) return { primaries };
   const why =
     (primary && loss.how === "lost" ? whyNoFailover(primary, copies) : undefined) ??
     obstacles[0] ??
+    whyNoRecord ??
     whyUncovered(namesOf(sealable(copies)), syncSet, copies) ??
     "no other copy could be promoted";
   const remaining = loss.how === "deleted" ? after(copies, { ...loss, how: "lost" }) : copies;
@@ -72,7 +82,9 @@ function after(copies: Copies, { nodes, how, whyNoRecord }: CopyLoss): Copies {
     if (!nodes.includes(peer.name)) return [peer];
     if (how === "lost") return [{ ...peer, report: undefined, isAlive: false, isFenced: copies.hasFencing }];
     if (peer.report === undefined) return how === "deleted" ? [] : [peer];
-    return [{ ...peer, isMaintained: false, report: { ...peer.report, isLeaving: true } }];
+    // It is sealed before it leaves, unless it hangs.
+    const isAvailable = peer.report.isAvailable && peer.report.outage === undefined;
+    return [{ ...peer, isMaintained: false, report: { ...peer.report, isAvailable, isLeaving: true } }];
   });
   const isForced = how === "deleted" && whyNoRecord !== undefined;
   return { ...copies, peers, era: copies.era + Number(isForced) };
@@ -87,14 +99,18 @@ function whyNotGoingOn(
   primary: HeardPeer,
   copies: Copies,
   syncSet: SyncSet,
-  { whyNoRecord }: CopyLoss,
+  whyNoRecord: string | undefined,
 ): string | undefined {
   const { name, report } = primary;
   if (report.outage !== undefined) return `${name} acknowledges no write: ${report.outage}`;
   const staying = heardPeers(copies).flatMap((peer) => (peer.report.isLeaving ? [] : nameOf(peer)));
   const confirming = staying.filter((one) => report.confirmers?.nodes.includes(one));
   if (implies(confirmersAmong(confirming, copies.peers.length), syncSet)) return undefined;
-  const why = whyNoRecord ?? whyNoElection(candidacyOf(primary, copies, report));
+  const hasHelp = copies.hasConsensus && heardPeers(copies).some((peer) => peer.report.cannotSave !== true);
+  const why =
+    whyNoRecord ??
+    whyNoElection(candidacyOf(primary, copies, report)) ??
+    (report.cannotSave === true && !hasHelp ? `it ${CANNOT_SAVE}` : undefined);
   return why && `${name} could not record that it goes on with fewer standbys: ${why}`;
 }
 

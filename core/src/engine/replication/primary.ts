@@ -43,7 +43,7 @@ export function primaryStep(facts: Facts, syncSet: SyncSet, memory: Memory): Rep
     return drainStep(facts, memory) ?? { kind: "lead", confirmers: count > 0 ? { nodes, count } : wanted };
   }
   if (!implies(wanted, syncSet))
-    return unsavedStep(facts, syncSet, memory) ?? revise(facts, syncSet, weakerThan(wanted, syncSet));
+    return unsavedStep(facts, syncSet) ?? revise(facts, syncSet, weakerThan(wanted, syncSet));
   if (!isSameConfirmers(memory.confirmed, wanted) || !isSameConfirmers(copy.confirmers, wanted))
     return { kind: "confirm", confirmers: wanted };
   // Where no standby takes over by itself, stating nothing lets the primary go on without asking anybody.
@@ -61,18 +61,18 @@ function revision(facts: Facts, syncSet: SyncSet, confirmers: Confirmers): Parti
 }
 
 /** A primary that cannot save may forget its proposal. So it proposes the one that is always true, which states no standby. */
-function unsavedStep(facts: Facts, before: SyncSet, { cannotSave }: Memory): ReplicaStep | undefined {
-  const { note, recorded, hasConsensus } = facts;
+function unsavedStep(facts: Facts, before: SyncSet): ReplicaStep | undefined {
+  const { note, recorded, hasConsensus, cannotSave } = facts;
   if (!cannotSave || !hasConsensus || !isSameLedger(note, recorded)) return undefined;
   const { syncSet } = revision(facts, before, NO_CONFIRMERS);
   return { kind: "record", ledger: { ballot: note.ballot, syncSet } };
 }
 
 /** For a primary that hangs, and so will not be sealed: states the standbys that it has so far only enforced. Undefined: there are none. */
-export function handOverStep(facts: Facts, { confirmed, cannotSave }: Memory): ReplicaStep | undefined {
+export function handOverStep(facts: Facts, { confirmed }: Memory): ReplicaStep | undefined {
   const { syncSet } = facts.note;
   const isUnstated = syncSet?.count === 0 && confirmed !== undefined && confirmed.count > 0;
-  return isUnstated && !cannotSave && !canAgreeWithoutOne(facts)
+  return isUnstated && !facts.cannotSave && !canAgreeWithoutOne(facts)
     ? revise(facts, syncSet, confirmed)
     : undefined;
 }
@@ -108,10 +108,10 @@ export function noteFollowers(facts: Facts, memory: Memory): void {
   }
 }
 
-/** A copy in maintenance would not be sealed, so it confirms only if no other does. */
+/** A copy that would not seal itself confirms only if no other does. */
 function wantedConfirmers(facts: Facts, memory: Memory): Confirmers {
   const all = facts.peers.filter((peer) => shouldConfirm(peer, facts, memory));
-  const managed = all.filter(({ isMaintained }) => !isMaintained);
+  const managed = all.filter(({ isMaintained, report }) => !isMaintained && report?.cannotSave !== true);
   const names = (managed.length > 0 ? managed : all).map((peer) => standbyOn(peer, facts));
   return confirmersAmong(names, facts.peers.length + 1);
 }

@@ -55,6 +55,7 @@ export const readReport = fromJson(
     ...NOTED,
     name: maybe(name),
     isNew: flag,
+    cannotSave: flag,
     isForked: flag,
     outage: maybe(text),
     // A later version may know further states.

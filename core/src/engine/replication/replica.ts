@@ -67,7 +67,6 @@ export class Replica {
     sealedFor: undefined,
     detachedFor: undefined,
     fetching: undefined,
-    cannotSave: false,
     completeSinceMs: undefined,
     confirmed: undefined,
     streamedAtMs: new Map(),
@@ -197,7 +196,6 @@ export class Replica {
 
   private saved(before: Note, note: Note): void {
     const { memory } = this;
-    memory.cannotSave = false;
     if (note.replacing !== before.replacing) memory.replaced = undefined;
     if (!isSameBallot(note.ballot, before.ballot)) memory.completeSinceMs = undefined;
     const isFounded = memory.isFounded && note.lineage !== before.lineage;
@@ -206,7 +204,6 @@ export class Replica {
   }
 
   failed({ kind }: ReplicaStep, reason: string, nowMs: number): void {
-    this.memory.cannotSave ||= kind === "save";
     this.failures.note(kind, reason, nowMs);
   }
 
@@ -228,6 +225,7 @@ export class Replica {
       wasRemoved,
       name: ownName(facts),
       ...(note.lineage === undefined && copyId === undefined && { isNew: true }),
+      ...(facts.cannotSave && { cannotSave: true }),
       ...(isForked(facts) && { isForked: true }),
       ...(failure === undefined ? this.shown : { state: "failed", why: failure }),
       data,
@@ -265,7 +263,7 @@ export class Replica {
 
   /** What a copy still saves while a step of its agent hangs, because the others may need its agreement. */
   noteBesideStep(facts: Facts): ReplicaStep | undefined {
-    return this.stall.reason(facts.nowMs) === undefined ? undefined : learnStep(facts, this.memory);
+    return this.stall.reason(facts.nowMs) === undefined ? undefined : learnStep(facts);
   }
 
   /** The server is the primary, and a write has been confirmed since. */
@@ -278,10 +276,8 @@ export class Replica {
     const { memory } = this;
     const step =
       (facts.isMaintained ? undefined : this.stopStep(facts)) ??
-      learnStep(facts, memory) ??
-      (this.failures.isHeld("save", facts.nowMs) && this.isServing(facts)
-        ? undefined
-        : noteStep(facts, this.isServing(facts)));
+      learnStep(facts) ??
+      (facts.cannotSave && this.isServing(facts) ? undefined : noteStep(facts, this.isServing(facts)));
     if (step !== undefined) return step;
     if (facts.isMaintained && !this.isServing(facts)) return wait("waiting", "it is in maintenance");
     if (memory.order === "promote" && hasWholeData(facts)) return forcedStep(facts, memory);

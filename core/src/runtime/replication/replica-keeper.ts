@@ -2,7 +2,6 @@
 // record carry that out. Makes no decisions.
 import type { Facts, Note, ReplicaStep, Report } from "../../engine/replication/facts.js";
 import { Replica } from "../../engine/replication/replica.js";
-import { compareSyncSets } from "../../engine/replication/sync-set.js";
 import { newEvent } from "../../events/index.js";
 import {
   type Clock,
@@ -17,7 +16,7 @@ import {
   waitFor,
 } from "../../ports/index.js";
 import type { ClusterFacts, OfCluster } from "./cluster-facts.js";
-import { savedNote, saveNote } from "./saved-note.js";
+import { NoteDisk } from "./saved-note.js";
 import { eventOfStep } from "./step-events.js";
 
 export interface KeeperInit {
@@ -49,8 +48,7 @@ export class ReplicaKeeper {
   private wish: Facts["wish"] | undefined;
   private isUrgent = false;
   private note: Note | undefined;
-  /** The last note that was not saved. */
-  private remembered: Note | undefined;
+  private readonly disk: NoteDisk;
   private copy: CopyState = { server: "silent" };
   /** Until then, `copy` serves for further steps that do not touch the server. */
   private observationEndsMs = -Infinity;
@@ -70,7 +68,9 @@ export class ReplicaKeeper {
     public target: { readonly spec: ResourceSpec; readonly agent: ReplicatingAgent },
     readonly cluster: ClusterFacts,
     private readonly init: KeeperInit,
-  ) {}
+  ) {
+    this.disk = new NoteDisk(target.spec.name, init);
+  }
 
   /** Until the first wish, a server that runs keeps its role. */
   want(wish: Facts["wish"], isUrgent = false): void {
@@ -141,7 +141,7 @@ export class ReplicaKeeper {
 
   private async turn(): Promise<void> {
     const { spec } = this.target;
-    this.note ??= await this.readNote();
+    this.note ??= await this.disk.read();
     if (this.init.clock.nowMs() >= this.observationEndsMs) {
       await this.inspect();
       this.observationEndsMs = this.init.clock.nowMs() + REUSE_MS;
@@ -163,12 +163,6 @@ export class ReplicaKeeper {
     if (before === this.lastStep) await pause(this.init.clock, REPEAT_MS, this.closing.signal);
   }
 
-  private async readNote(): Promise<Note> {
-    const saved = await savedNote(this.init.store, this.target.spec.name);
-    const { remembered = saved } = this;
-    return compareSyncSets(remembered.syncSet, saved.syncSet) > 0 ? remembered : saved;
-  }
-
   private factsNow(note: Note, wish: Facts["wish"]): KnownFacts {
     const { clock } = this.init;
     const ofCluster = this.cluster.now();
@@ -176,6 +170,7 @@ export class ReplicaKeeper {
     return {
       ...ofCluster,
       note,
+      cannotSave: this.disk.isFailing(),
       copy: this.copy,
       wish,
       isUrgent,
@@ -242,9 +237,9 @@ export class ReplicaKeeper {
     const { agent, spec } = this.target;
     if (step.kind === "rewind") return agent.rewind(spec, step.source, signal);
     if (step.kind === "save") {
-      await saveNote(this.init.store, spec.name, step.note);
+      await this.disk.save(step.note);
       this.note = step.note;
-    } else if (step.kind === "remember") this.note = this.remembered = step.note;
+    } else if (step.kind === "remember") this.note = this.disk.remembered = step.note;
     else if (step.kind === "start" || step.kind === "stop") {
       const result = await agent[step.kind](spec, signal, {
         node: facts.self,

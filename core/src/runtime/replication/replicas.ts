@@ -170,6 +170,9 @@ function refusalOf({ facts, report }: ReplicaKeeper, order: "promote" | "copy"):
   if (facts.isMaintained) return "it is in maintenance";
   if (order === "copy") {
     if (primary === self) return `${self} has the primary`;
+    const outage = livePrimary(facts)?.report.outage;
+    if (outage !== undefined && report?.mayLead === true)
+      return `${self} may have to take over, because ${primary} acknowledges no write: ${outage}`;
     if (facts.wish === "stopped") return `the copy on ${self} is stopped`;
     return primary === undefined ? "there is no primary to copy from" : undefined;
   }

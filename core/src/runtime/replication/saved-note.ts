@@ -2,17 +2,62 @@
 import { checksum } from "../../engine/record/record-keeper.js";
 import type { Note } from "../../engine/replication/facts.js";
 import { readNote } from "../../engine/replication/read.js";
-import { NO_BALLOT } from "../../engine/replication/sync-set.js";
-import type { Store } from "../../ports/index.js";
+import { compareSyncSets, NO_BALLOT } from "../../engine/replication/sync-set.js";
+import type { Clock, Store } from "../../ports/index.js";
+
+/** The pause between two trial writes, and the time after which one hangs. */
+const TRIAL_MS = 10_000;
+
+/** A note is seldom saved, so trial writes show beforehand whether it could be. */
+export class NoteDisk {
+  /** The last note that is only in memory. */
+  remembered: Note | undefined;
+  private hasFailed = false;
+  private trial = { atMs: -Infinity, hasEnded: true };
+
+  constructor(
+    private readonly resource: string,
+    private readonly init: { readonly store: Store; readonly clock: Clock },
+  ) {}
+
+  async read(): Promise<Note> {
+    const saved = await savedNote(this.init.store, this.resource);
+    const { remembered = saved } = this;
+    return compareSyncSets(remembered.syncSet, saved.syncSet) > 0 ? remembered : saved;
+  }
+
+  save(note: Note): Promise<void> {
+    return this.noted(saveNote(this.init.store, this.resource, note));
+  }
+
+  /** Begins a trial write when one is due. */
+  isFailing(): boolean {
+    const { store, clock } = this.init;
+    if (clock.nowMs() - this.trial.atMs < TRIAL_MS) return this.hasFailed;
+    if (!this.trial.hasEnded) return true;
+    this.trial = { atMs: clock.nowMs(), hasEnded: false };
+    const end = (): void => void (this.trial = { atMs: clock.nowMs(), hasEnded: true });
+    this.noted(store.write(`trial-${checksum(this.resource)}`, Uint8Array.of(0))).then(end, end);
+    return this.hasFailed;
+  }
+
+  private noted(write: Promise<void>): Promise<void> {
+    write.then(
+      () => (this.hasFailed = false),
+      () => (this.hasFailed = true),
+    );
+    return write;
+  }
+}
 
 /** Without a note the data counts as foreign, which is safe. So one that is damaged or may be old is dropped. */
-export async function savedNote(store: Store, resource: string): Promise<Note> {
+async function savedNote(store: Store, resource: string): Promise<Note> {
   const bytes = await store.read(nameOf(resource));
   const note = readNote(bytes && new TextDecoder().decode(bytes));
   return note === undefined || store.isOutdated?.(nameOf(resource)) === true ? { ballot: NO_BALLOT } : note;
 }
 
-export function saveNote(store: Store, resource: string, note: Note): Promise<void> {
+function saveNote(store: Store, resource: string, note: Note): Promise<void> {
   return store.write(nameOf(resource), new TextEncoder().encode(JSON.stringify(note)));
 }
 

@@ -16,6 +16,7 @@ const HARMLESS: Readonly<Record<string, Act>> = {
   boot: (cluster) => cluster.nodes.forEach((node) => node.daemon ?? restart(cluster, node)),
   "server ends": (_, { server }) => server.isHung || server.crash(),
   "disk hangs": (_, { server }) => (server.isHung = true),
+  "state disk is full": (_, node) => (node.isDiskFull = true),
   "stream is cut": ({ cuts }, node, other) => cuts.servers.add(`${node.name} ${other.name}`),
   maintenance: (_, node) => (node.isMaintained = true),
   move: (cluster, node) => (cluster.preferred = node),
@@ -44,6 +45,9 @@ export async function liveWithForecasts(seed: number): Promise<Life> {
     for (const act of acts) {
       const node = victim(cluster);
       const other = time.pick(cluster.nodes.filter((one) => one !== node));
+      // Without a machine that knows the database, the others would be a new cluster.
+      const left = act.startsWith("all") ? [node] : cluster.nodes.filter((one) => one !== node);
+      if (act in DESTRUCTIVE && !left.some(({ disk }) => disk.has("replica-db"))) continue;
       events.push(`${Math.round(time.nowMs())} ${act}: ${node.name}, ${other.name}`);
       ACTS[act]?.(cluster, node, other);
       await time.run(time.between(0, time.pick([300, 10_000])));
@@ -92,7 +96,7 @@ async function leadOut(cluster: OperatedCluster, mayLose: boolean): Promise<bool
   cluster.preferred = undefined;
   for (const server of cluster.leftovers) if (server.isPrimary) server.crash();
   for (const node of cluster.nodes) {
-    node.isMaintained = node.server.isHung = false;
+    node.isMaintained = node.isDiskFull = node.server.isHung = false;
     if (node.daemon !== undefined) continue;
     restart(cluster, node);
     order(node, "demote");
@@ -101,7 +105,7 @@ async function leadOut(cluster: OperatedCluster, mayLose: boolean): Promise<bool
   const whole = cluster.nodes.find(({ server }) => server.identity !== undefined);
   if (mayLose && whole === undefined) return false;
   if (mayLose && whole && cluster.view()?.primary === undefined) await cluster.acceptLoss(whole);
-  await cluster.serves(SETTLE_MS);
+  await cluster.time.run(10_000);
   for (const { node, state } of cluster.view()?.copies ?? [])
     if (mayLose && state === "blocked") void cluster.node(node).daemon?.replicas.order(SPEC.name, "copy");
   if (await cluster.becomesWhole()) return true;
