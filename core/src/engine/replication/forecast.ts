@@ -60,9 +60,7 @@ export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
     (one) =>
       whyNotElectable(candidacyOf(one, copies, ledger), syncSet) ??
       whyNoRecord ??
-      ((primary?.report.followers?.[nameOf(one)] ?? 0) > REPLICATION_LIMITS.nearBytes
-        ? `${one.name} is far behind`
-        : undefined),
+      (primary && whyBehind(one, primary, covers(namesOf(candidates), syncSet))),
   );
   const primaries = candidates.flatMap(({ name }, index) => (obstacles[index] === undefined ? name : []));
   if (primaries.length > 0) return { primaries };
@@ -93,6 +91,14 @@ function after(copies: Copies, { nodes, how, whyNoRecord }: CopyLoss): Copies {
 function candidacyOf({ name, report }: HeardPeer, copies: Copies, ledger: Ledger): Candidacy {
   const peers = copies.peers.filter((peer) => peer.name !== name);
   return { ...copies, self: name, peers, note: { ...report, ...ledger } };
+}
+
+/** `isCovered`: nothing must be fetched from the primary. */
+function whyBehind(standby: HeardPeer, primary: HeardPeer, isCovered: boolean): string | undefined {
+  const lagBytes = primary.report.followers?.[nameOf(standby)];
+  if (lagBytes === undefined)
+    return isCovered ? undefined : `${standby.name} does not follow ${primary.name}`;
+  return lagBytes > REPLICATION_LIMITS.nearBytes ? `${standby.name} is far behind` : undefined;
 }
 
 function whyNotGoingOn(
@@ -136,7 +142,8 @@ function writesAtStake(copies: Copies, ledger: Ledger, syncSet: SyncSet): string
   const gone = mayHaveGoneOn(candidacy, syncSet);
   const silent = copies.peers.flatMap(({ name, report }) => (report === undefined ? name : []));
   if (gone.length > 0) return whileAway(gone);
-  if (covers(names, syncSet)) return whyNoElection(candidacy) && whileAway(silent);
+  if (covers(names, syncSet))
+    return silent.length > 0 ? whyNoElection(candidacy) && whileAway(silent) : undefined;
   if (count > 0) return whileAway(nodesOf([leader, ...nodes.filter((name) => !names.includes(name))]));
   return canAgreeWithoutOne(candidacy)
     ? `all that ${leader} has acknowledged since ${since}, when it went on without a standby`

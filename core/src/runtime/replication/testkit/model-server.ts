@@ -179,6 +179,7 @@ export class ModelServer {
       server: state,
       position: log.length,
       confirmers,
+      awaitsConfirmation: this.waiting.length > 20,
       followers: Object.fromEntries([...this.streaming].map(([self]) => [self, 0])),
     };
   }

@@ -35,7 +35,10 @@ export class OperatedCluster extends ModelCluster {
   powerOff(node: ModelNode): void {
     this.killDaemon(node);
     node.server.crash();
-    if (this.hasFencing) for (const other of this.nodes) this.fence(node, other);
+    for (const other of this.hasFencing ? this.nodes : []) {
+      delete other.daemon?.attributes[node.name];
+      this.fence(node, other);
+    }
   }
 
   /** As `systole stop`, but the daemon ends even if its server does not. */
