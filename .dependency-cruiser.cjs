@@ -28,6 +28,7 @@ const ENGINE_ROOMS = [
   "r1",
   "rules",
   "order",
+  "forecast",
   "settings",
   "replicas",
   "replication",

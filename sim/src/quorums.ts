@@ -105,6 +105,15 @@ export class SimulatedWitness implements SimulatedQuorum {
     this.wasWiped = true;
   }
 
+  /** As `Quorum.check`. */
+  check(self: string): string | undefined {
+    if (this.away) return "it did not answer";
+    const decision = decide(this.record, { op: "hello", holder: self, epoch: this.epochs.get(self) ?? 0 }, this.moment(this.world?.nowMs ?? 0, (this.date += 1)));
+    if (decision.kind !== "answer") return decision.kind;
+    this.record = decision.record;
+    return decision.answer.result === "known" && decision.answer.readyInMs > 0 ? "it grants nothing yet" : undefined;
+  }
+
   hasForgotten(): boolean {
     return this.wasWiped && this.voter?.accepted === undefined;
   }

@@ -28,11 +28,17 @@ import {
   textField,
   textMessage,
 } from "../ports/index.js";
+import type { Forecaster, HostFacts } from "./forecast/forecast.js";
 import { type ConditionTimings, SelfCondition } from "./self-condition.js";
 import { Download } from "./transfer/download.js";
 import { marked } from "./transfer/older-nodes.js";
 import { Transfers } from "./transfer/transfers.js";
 import { readState, stateIn, StateMismatch, writeState } from "./whole-state.js";
+
+/** Only the policies of the engine make forecasts. */
+interface ForecastingPolicy extends PolicyMachine {
+  forecaster?(host: HostFacts, nodes: readonly NodeView[]): Forecaster | undefined;
+}
 
 export type EngineInput =
   | { readonly kind: "tick" }
@@ -124,6 +130,8 @@ export interface Engine {
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
   /** As `PolicyMachine.plan`. */
   plan(request: OperatorRequest): RequestPlan | undefined;
+  /** Takes a picture of the cluster, from which losses can be forecast. Absent or undefined: the policy cannot tell. */
+  forecaster?(host: HostFacts): Forecaster | undefined;
   /** The complete state as versioned JSON. */
   snapshot(): unknown;
   /**
@@ -291,6 +299,11 @@ class ComposedEngine implements Engine {
 
   plan(request: OperatorRequest): RequestPlan | undefined {
     return this.init.policy.plan?.(request, this.nodes());
+  }
+
+  forecaster(host: HostFacts): Forecaster | undefined {
+    const policy: ForecastingPolicy = this.init.policy;
+    return policy.forecaster?.(host, this.nodes());
   }
 
   snapshot(): unknown {

@@ -9,8 +9,10 @@ export {
   type EngineInput,
 } from "./engine.js";
 export { arbiterPolicy } from "./arbiter/arbiter.js";
-export { calledWitness } from "./consensus/witnesses.js";
+export { calledWitness, checkedWitness } from "./consensus/witnesses.js";
 export { DEFAULT_RULES as DEFAULT_FENCING_RULES } from "./fencing/fence-case.js";
+export type { Forecaster, GroupForecast } from "./forecast/forecast.js";
+export type { Loss } from "./forecast/outlook.js";
 export { LIMITS, PLACEMENT_LIMITS } from "./limits.js";
 export { RECOVERY_DEFAULTS } from "./runner/member.js";
 export { heartbeatMembership } from "./membership/heartbeat.js";

@@ -26,6 +26,7 @@ import { BlindFences } from "./fencing/blind-fences.js";
 import { FencingCases } from "./fencing/fencing.js";
 import { livingOf } from "./fencing/race.js";
 import { type LeftWatchdog, WatchdogFencing } from "./fencing/watchdog-fencing.js";
+import { Forecaster, type HostFacts } from "./forecast/forecast.js";
 import { HomeStrategy } from "./home/home-strategy.js";
 import { IsolationWatch } from "./isolation/isolation.js";
 import { isLive, peersIn } from "./nodes.js";
@@ -77,12 +78,14 @@ class Policy implements PolicyMachine {
   private nowMs = 0;
   private readonly init: Configuration;
   readonly #rest: Rest;
+  readonly #hasFenceDevices: boolean;
   /** Valid until the next full step. */
   #cached: { view?: PolicyView; continuation?: object } = {};
 
   constructor(given: PolicyInit, Strategy: StrategyClass) {
     const { emit, nextId } = this;
     const init = { ...given, fencing: given.fencing || given.watchdog !== undefined };
+    this.#hasFenceDevices = given.fencing;
     this.placement = new Strategy(init, emit);
     const { groups, failback } = this.placement.configure(init);
     const configuration = { ...init, groups: [...groups], nodes: [...init.nodes], failback };
@@ -253,6 +256,32 @@ class Policy implements PolicyMachine {
 
   plan(request: OperatorRequest, nodes: readonly NodeView[]): RequestPlan | undefined {
     return this.placement.plan(request, this.owned(nodes));
+  }
+
+  /** Undefined beside heartbeat, which reports too little. */
+  forecaster(host: HostFacts, nodes: readonly NodeView[]): Forecaster | undefined {
+    if (this.r1 !== undefined) return undefined;
+    const { init, isolation, ownership, watchdog } = this;
+    const world = ownership.world(nodes, this.nowMs);
+    const fenceFailures = world.order.flatMap((node) => {
+      const ofWatchdog = watchdog?.verdicts.whyNever(node);
+      if (watchdog !== undefined && ofWatchdog === undefined) return [];
+      const why = this.#hasFenceDevices ? host.fenceFailures?.get(node) : ofWatchdog;
+      return why === undefined ? [] : [[node, why] as const];
+    });
+    const picture = this.placement.picture(this.groups.all, world, {
+      members: isolation.voting(),
+      gaveWay: [...ownership.givingWay.by],
+      isolation: init.isolation ?? "hold",
+      hasQuorum: init.quorum === true,
+      voting: init.voting,
+      silence: host.silence,
+      pinged: isolation.pinged,
+      leaseNeedsQuorum: watchdog?.lease.needsQuorum === true,
+      unfenced: [...world.mustBeFenced, ...world.rivals],
+      fenceFailures,
+    });
+    return new Forecaster(picture, this.viewOfGroups(nodes).groups, host.copies);
   }
 
   violations(): readonly string[] {

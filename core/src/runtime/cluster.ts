@@ -237,6 +237,14 @@ class RunningCluster implements Cluster {
     return this.engine.plan(request);
   }
 
+  forecaster(fenceFailures: ReadonlyMap<string, string> = new Map()): ReturnType<Cluster["forecaster"]> {
+    return this.engine.forecaster?.({
+      silence: this.quorums.silence(),
+      fenceFailures,
+      // TEMP copies: (resource, loss) => this.replicas.forecast(resource, loss),
+    });
+  }
+
   async reconfigure(model: ClusterModel, plugins: readonly Plugin[], agreed?: string): Promise<void> {
     const edits = this.configuration.nodeEdits(model);
     this.driver.input(await this.configuration.change(model, plugins, agreed));
@@ -387,6 +395,7 @@ class RunningCluster implements Cluster {
       quorums: quorumsOf(model, composed),
       deadMs: model.timings.deadMs,
       report: (id, answers) => this.driver.input({ kind: "quorum.reported", id, answers }),
+      input: (input) => this.driver.input(input),
     });
   }
 

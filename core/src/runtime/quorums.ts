@@ -1,13 +1,6 @@
 // Asks every configured quorum, each with a time limit, and reports all answers. The engine combines them.
-import type {
-  Clock,
-  NamedQuorumAnswer,
-  Quorum,
-  QuorumAnswer,
-  QuorumCheck,
-  QuorumQuestion,
-  Voting,
-} from "../ports/index.js";
+import { checkedWitness, type EngineInput } from "../engine/index.js";
+import { type Clock, type NamedQuorumAnswer, type Quorum, type QuorumAnswer, type QuorumCheck, type QuorumQuestion, type Voting, waitFor } from "../ports/index.js";
 import { aborted, boundedCall, isQuorumAnswer, noAnswer, reasonOf } from "./plugin-call.js";
 import { WitnessVoters } from "./witness-voters.js";
 
@@ -16,6 +9,10 @@ const QUORUM_LIMITS = {
   askMs: 10_000,
   /** Time limit for a command that shows the state of the quorums. */
   checkMs: 2000,
+  /** While all is well, a check reads the votes of the witnesses at most this often, because each read may be charged for. */
+  readAgainMs: 30_000,
+  /** How long a check waits for that. */
+  readMs: 1000,
   /** How long a question may take to end after it was aborted. */
   releaseMs: 1000,
 } as const;
@@ -30,6 +27,8 @@ interface QuorumsInit {
   readonly quorums: readonly NamedQuorum[];
   readonly deadMs: number;
   readonly report: (id: number, answers: readonly NamedQuorumAnswer[]) => void;
+  /** Gets what a check has read from a witness. Absent: none is read. */
+  readonly input?: (input: EngineInput) => void;
 }
 
 /** The calls to one quorum. */
@@ -51,6 +50,7 @@ export class Quorums {
   private readonly ended = new AbortController();
   private readonly lines = new Map<string, Line>();
   private readonly known = new Map<string, QuorumCheck>();
+  private readAtMs = -Infinity;
 
   constructor(private readonly init: QuorumsInit) {
     this.witnesses = new WitnessVoters(
@@ -77,7 +77,28 @@ export class Quorums {
    */
   async check(): Promise<readonly QuorumCheck[]> {
     await Promise.all(this.init.quorums.map((quorum) => this.checkOne(quorum)));
+    const read = this.readWitnesses();
+    if (this.silence() === undefined) await waitFor(read, { limitMs: QUORUM_LIMITS.readMs });
     return this.init.quorums.flatMap(({ name }) => this.known.get(name) ?? []);
+  }
+
+  /** Why a quorum did not answer its last check or question. */
+  silence(): string | undefined {
+    return [...this.known.values()].find(({ answers }) => !answers)?.reason;
+  }
+
+  /** A witness that answers may still have lost its vote. */
+  private async readWitnesses(): Promise<void> {
+    const { quorums, clock, input } = this.init;
+    const isSilent = this.silence() !== undefined;
+    if (input === undefined || (!isSilent && clock.nowMs() < this.readAtMs)) return;
+    this.readAtMs = isSilent ? -Infinity : clock.nowMs() + QUORUM_LIMITS.readAgainMs;
+    const reads = (votingOf(quorums)?.witnesses ?? []).map(async ({ name }) => {
+      const answer = await this.witnesses.call(name, {});
+      if ("failure" in answer && answer.isUnsupported !== true) this.readAtMs = -Infinity;
+      if (!this.ended.signal.aborted) input(checkedWitness(name, answer));
+    });
+    await Promise.all(reads);
   }
 
   private async checkOne({ name, quorum }: NamedQuorum): Promise<void> {

@@ -1,7 +1,7 @@
 // The copies of a replicated resource: the role, lag and progress of each, and whether a failover would be safe.
 import type { VNode } from "preact";
 import { Badge, Words } from "./elements.js";
-import type { Replica, Replication, Tone } from "./states.js";
+import type { Group, Replica, Replication, Tone } from "./states.js";
 
 const TONES: Partial<Record<Replica["state"], Tone>> = {
   primary: "good",
@@ -40,6 +40,21 @@ export function Failover({ replication }: { replication: Replication }): VNode {
     <>
       <Badge state={primary === undefined ? ["no primary", "bad"] : ["a failover is not safe", "warn"]} />{" "}
       <Words text={why} />
+    </>
+  );
+}
+
+/** The forecast of any group, without what `Failover` says of a primary. */
+export function Risks({ group: { risks, replication } }: { group: Group }): VNode {
+  const others = risks?.filter(({ without }) => without !== replication?.primary) ?? [];
+  return (
+    <>
+      {risks?.length === 0 && replication === undefined && <Badge state={["a failover is safe", "good"]} />}
+      {others.map(({ without, why }) => (
+        <span key={without}>
+          <Badge state={[`not served if ${without} fails`, "warn"]} /> <Words text={why} />{" "}
+        </span>
+      ))}
     </>
   );
 }

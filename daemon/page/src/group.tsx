@@ -2,7 +2,7 @@
 import type { StatusDocument } from "@systole/daemon";
 import type { VNode } from "preact";
 import { ActionButton } from "./actions.js";
-import { CopyState, Failover } from "./copies.js";
+import { CopyState, Failover, Risks } from "./copies.js";
 import { Badge, counted, linkTo, Section, Table, Words } from "./elements.js";
 import { Problems } from "./now.js";
 import {
@@ -33,7 +33,8 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
           state={group.isServed ? [`served by ${group.servers.join(", ")}`, "good"] : unservedState(group)}
         />{" "}
         <Words text={group.why} />
-        {group.replication !== undefined && !group.isDisabled && <Failover replication={group.replication} />}
+        {group.replication !== undefined && !group.isDisabled && <Failover replication={group.replication} />}{" "}
+<Risks group={group} />
       </p>
       <GroupActions group={group} status={status} />
       <Problems alerts={alertsAbout(group, status)} status={status} />

@@ -2,7 +2,7 @@
 import type { HistoryDocument, StatusDocument } from "@systole/daemon";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { Copies } from "./copies.js";
+import { Copies, Risks } from "./copies.js";
 import { Badge, durationText, linkTo, Section, timeText, useFirst, Words } from "./elements.js";
 import { PERIODS, Strip } from "./history.js";
 import { alertsAbout, membersOf, unservedState, type Group } from "./states.js";
@@ -110,7 +110,7 @@ function GroupItem({
       )}
       {group.replication !== undefined && !group.isDisabled && <Copies replication={group.replication} />}
       <small class="detail">
-        <Words text={why} />
+        <Words text={why} /> {group.risks?.length !== 0 && <Risks group={group} />}
       </small>
     </li>
   );

@@ -17,12 +17,14 @@ export interface Group {
   readonly isDisabled: boolean;
   /** Undefined: no resource of it replicates. */
   readonly replication: Replication | undefined;
+  /** The losses after which no node would serve it. Undefined: not known. */
+  readonly risks: NonNullable<StatusDocument["forecast"]>[number]["risks"] | undefined;
   /** The nodes on which it runs; of a replicated group, that of the primary. */
   readonly servers: readonly string[];
   readonly why: string;
 }
 
-export function groupsOf({ groups, replication: all }: StatusDocument): readonly Group[] {
+export function groupsOf({ groups, replication: all, forecast }: StatusDocument): readonly Group[] {
   const byName = new Map<string, Copy[]>();
   for (const copy of groups) {
     const name = copy.copyOf ?? copy.key;
@@ -46,6 +48,7 @@ export function groupsOf({ groups, replication: all }: StatusDocument): readonly
       isServed: serving !== undefined,
       isDisabled,
       replication,
+      risks: forecast?.find(({ group }) => group === name)?.risks,
       servers,
       why: replication === undefined || isDisabled ? ((serving ?? copies[0])?.why ?? "") : "",
     };

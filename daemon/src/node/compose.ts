@@ -32,6 +32,7 @@ import { journalDirectory } from "./journal/read-journal.js";
 import { loadEveryPlugin, type KnownPlugins, type LoadedPlugin } from "./plugins/load-plugins.js";
 import type { PluginGuard } from "./plugins/plugin-guard.js";
 import { AskedChecks, type KeptPlace } from "./status/asked-checks.js";
+import { ForecastWatch } from "./status/forecast-watch.js";
 import { ReplicationWatch } from "./status/replication-watch.js";
 import type { ClusterStatus } from "./status/status-document.js";
 
@@ -88,10 +89,12 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       checkQuorums: () => cluster.checkQuorums(),
     });
     const replication = new ReplicationWatch(cluster.replicas, clock);
+    const forecasts = new ForecastWatch(cluster, clock);
     let current = model;
     const status = (): ClusterStatus => ({
       ...replication.addedTo(statusOf(cluster, watcher, checks), current),
       ...(current.cluster !== undefined && { cluster: current.cluster }),
+      forecasts,
       silences: silencesOf(cluster, model, clock.nowMs()),
     });
     const reconfigure: ClusterHandle["reconfigure"] = async (next, agreed) => {

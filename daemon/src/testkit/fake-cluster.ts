@@ -17,7 +17,7 @@ import {
 } from "@systole/core/ports";
 import { SpanRecorder } from "@systole/core/spans";
 import type { RunningProgram } from "../kit/version.js";
-import type { Answer, ClusterHandle } from "../node/control/cluster-handle.js";
+import type { Answer, ClusterHandle, PeerAccess } from "../node/control/cluster-handle.js";
 import { ControlServer } from "../node/control/control-server.js";
 import { controlSocketPath, prepareRunDirectory } from "../node/control/run-directory.js";
 import type { RecentEntries } from "../node/journal/journal.js";
@@ -269,6 +269,7 @@ export class FakeDaemon {
   readonly path: string;
   readonly cluster = new FakeCluster();
   readonly log = recordingLogger();
+  services: PeerAccess | undefined;
   private readonly servers: ControlServer[] = [];
 
   constructor(name = "run") {
@@ -294,7 +295,7 @@ export class FakeDaemon {
         reloadKeys: () => this.cluster.changeKeys({ kind: "reload", mode: "permissive" }),
         editFile: () => Promise.resolve(false),
         restart: () => this.cluster.depart(),
-      });
+      }, this.services);
     return server;
   }
 

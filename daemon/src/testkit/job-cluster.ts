@@ -439,7 +439,7 @@ export class JobCluster {
       daemon: () => this.callDaemon(node, async ({ pid }) => ({ pid, status: this.statusOn(node) })),
       operate: (operation) => this.callDaemon(node, async () => this.operate(node, operation)),
       doctor: () => this.callDaemon(node, async () => []),
-      simulate: () => this.callDaemon(node, async () => []),
+      forecast: () => this.callDaemon(node, async () => []),
       runCommand: async () => {
         this.record(node, "command");
         if (setup.upgradesSystole === true) node.version = "2";

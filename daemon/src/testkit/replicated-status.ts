@@ -1,8 +1,11 @@
 // The status of three nodes with a replicated group `db`, whose address is in the group `web`.
 import type { ClusterRecord, GroupView, ReplicationView, ReplicaView } from "@systole/core/ports";
+import { PROMOTING_AGENT } from "@systole/sim";
+import type { ForecastWatch } from "../node/status/forecast-watch.js";
 import { ReplicationWatch } from "../node/status/replication-watch.js";
 import type { ClusterStatus } from "../node/status/status-document.js";
 import { sampleStatus } from "./fake-cluster.js";
+import { forecastsOf } from "./forecasts.js";
 
 const NODES = ["alpha", "bravo", "charlie"] as const;
 const FOLLOWS = {
@@ -90,7 +93,24 @@ export function replicatedStatus({
   const watch = new ReplicationWatch({ views: () => [seen] }, { nowMs: () => nowMs });
   watch.addedTo(status, REPLICATED_MODEL);
   nowMs = forMs;
-  return watch.addedTo(status, REPLICATED_MODEL);
+  return { ...watch.addedTo(status, REPLICATED_MODEL), forecasts: forecastsWith(seen, record?.wishes ?? [], obstructed) };
+}
+
+function forecastsWith({ copies }: ReplicationView, wishes: ClusterRecord["wishes"], obstructed: readonly string[]): ForecastWatch {
+  const [db, web] = REPLICATED_MODEL.groups;
+  const order = { kind: "start-after", start: "web", after: "db", role: "promoted" } as const;
+  return forecastsOf({
+    nodes: NODES,
+    groups: [{ ...db, resources: [{ name: "sql", agent: PROMOTING_AGENT, canPromote: true }] }, web],
+    placement: { sites: {}, groups: { db: { promotable: { promoted: 1 } } }, constraints: [...REPLICATED_MODEL.placement.constraints, order] },
+    changes: wishes.map((wish) => ({ kind: "wish", wish })),
+    obstructed,
+    copies(_, { nodes }) {
+      if (!nodes.includes("alpha")) return { primaries: ["alpha"] };
+      const primaries = copies.flatMap(({ node, mayLead }) => (mayLead && !nodes.includes(node) ? node : []));
+      return { primaries, why: "no standby follows", mayLose: "the last writes of alpha" };
+    },
+  });
 }
 
 function groupsOf({ primary, copies }: ReplicationView, obstructed: readonly string[]): readonly GroupView[] {

@@ -20,7 +20,7 @@ import { loadConfig } from "../node/config/load-config.js";
 import type { JournalEntry } from "../node/journal/journal-entry.js";
 import { makeWholeDirectory, seedMachine } from "./seed-files.js";
 
-const AUTHENTICATOR = new ClassicAuthenticator({
+export const AUTHENTICATOR = new ClassicAuthenticator({
   sign: 1,
   keys: [{ index: 1, method: "sha1", key: "simulated" }],
 });

@@ -85,8 +85,10 @@ export class Replica<Value> {
   }
 
   witnessAnswered(id: number, answer: WitnessAnswer, nowMs: number): void {
-    if ("failure" in answer) return this.witnesses.answered(id, { failure: answer }, nowMs);
-    this.witnesses.answered(id, { report: reportOf(answer.voter) }, nowMs);
+    const seen = "failure" in answer ? { failure: answer } : { report: reportOf(answer.voter) };
+    if (answer.checked !== undefined) return this.witnesses.checked(answer.checked, seen);
+    this.witnesses.answered(id, seen, nowMs);
+    if ("failure" in answer) return;
     for (const kind of ["committed", "accepted"] as const)
       if (compare(answer.voter[kind], this.voter[kind]) > 0) this.take(kind, answer.voter[kind]);
   }

@@ -1,5 +1,5 @@
 // A witness is a voter that only stores. The node that calls it applies the rules on its behalf, between a read and a compare-and-write.
-import type { PolicyOutput } from "../../ports/index.js";
+import type { PolicyInput, PolicyOutput } from "../../ports/index.js";
 import { RECORD_LIMITS } from "../limits.js";
 import { accept, castVote, learn, type Proposal, type Report, type Voter } from "./rules.js";
 
@@ -13,9 +13,16 @@ export interface WitnessCall<Value> {
 }
 
 /** The value of a proposal is undefined if it cannot be decrypted. */
-export type WitnessAnswer =
+export type WitnessAnswer = (
   | { readonly voter: Voter<unknown> }
-  | { readonly failure: string; readonly isUnsupported?: boolean };
+  | { readonly failure: string; readonly isUnsupported?: boolean }) & {
+  /** The name of the witness, if no call of the engine has asked for this answer. */
+  readonly checked?: string };
+
+/** The input for the answer of a witness that the host has read by itself. */
+export function checkedWitness(checked: string, answer: WitnessAnswer): Extract<PolicyInput, { kind: "witness.answered" }> {
+  return { kind: "witness.answered", id: 0, answer: { ...answer, checked } };
+}
 
 export function calledWitness<Value>(
   voter: Voter<Value>,
@@ -39,11 +46,15 @@ export interface WitnessState {
   atMs: number;
 }
 
+type Seen = Pick<WitnessState, "report" | "failure">;
+
 /** Makes one call at a time to each witness, and repeats those that fail. */
 export class WitnessCalls {
   all: readonly WitnessState[] = [];
   dueMs = Infinity;
   private lastCall = 0;
+  /** By name. No vote is counted from it. */
+  readonly #seen = new Map<string, Seen>();
 
   constructor(
     private readonly init: {
@@ -63,10 +74,23 @@ export class WitnessCalls {
     return this.all.flatMap(({ report }) => report ?? []);
   }
 
-  answered(id: number, answer: Pick<WitnessState, "report" | "failure">, nowMs: number): void {
+  answered(id: number, answer: Seen, nowMs: number): void {
     const witness = this.all.find(({ call }) => call === id);
-    if (witness !== undefined)
+    if (witness === undefined) return;
+    this.#seen.set(witness.name, answer);
       Object.assign(witness, { report: undefined, failure: undefined, call: undefined, atMs: nowMs }, answer);
+  }
+
+  /** A witness that has changed since its last call is called at once, so that an emptied one gets its vote back. */
+  checked(name: string, answer: Seen): void {
+    this.#seen.set(name, answer);
+    const witness = this.all.find((one) => one.name === name && one.call === undefined);
+    if (witness !== undefined && witness.report?.id !== answer.report?.id) witness.atMs = -Infinity;
+  }
+
+  /** The result of the last call or check. */
+  lastSeen(name: string): Seen | undefined {
+    return this.#seen.get(name) ?? this.all.find((one) => one.name === name);
   }
 
   /** `callTo`: undefined while this node needs no witness. `isUrgent`: something waits for an answer. */

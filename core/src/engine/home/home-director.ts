@@ -30,7 +30,7 @@ export interface HomeDirectorInit {
   readonly follows: (node: string) => boolean;
 }
 
-const LEFT_ALONE = because("node-mode", [], "it is in maintenance: it is left as it is");
+export const LEFT_ALONE = because("node-mode", [], "it is in maintenance: it is left as it is");
 const LACKS_CONFIGURATION = because(
   "configuration",
   [],

@@ -7,6 +7,7 @@ import type {
   RecordChange,
   RequestPlan,
 } from "../../ports/index.js";
+import { refusalOf } from "../forecast/outlook.js";
 import { type Answer, groupsText, namedGroups, PendingRequests } from "../operator-requests.js";
 import { mayRunUnheard, rivalFor } from "../ownership/decide.js";
 import type { GroupClaim, GroupFacts } from "../ownership/group-claim.js";
@@ -15,7 +16,7 @@ import { isJoining, isReady, peerOf, type World } from "../ownership/world.js";
 import { inSequence, type RequestStep } from "../placement/request-plan.js";
 import type { Owned } from "../placement/strategy.js";
 import { because, cannotServe, firstOnes } from "../reason.js";
-import { maintenanceOf, noSuccessor } from "../settings/operator-settings.js";
+import { maintenanceOf } from "../settings/operator-settings.js";
 import {
   barOn,
   disabled,
@@ -27,6 +28,7 @@ import {
   movedTo,
   obstacleOn,
 } from "./home-director.js";
+import { outlookOf } from "./home-outlook.js";
 
 export type MoveRequest =
   | Extract<OperatorRequest, { kind: "standby" | "takeover" | "move" }>
@@ -308,8 +310,13 @@ export function obstacleToChange(
 ): string | undefined {
   const stays = (meant: (group: GroupClaim) => boolean): string | undefined =>
     groups.filter(meant).flatMap((group) => heldInMaintenance(group, next) ?? [])[0];
+  const refusalFor = (group: GroupClaim, known: World): string | undefined => {
+    const facts = group.facts(known.nowMs);
+    const isServed = obstacleOn(facts, known, group.claim.owner ?? "") === undefined;
+    return isServed ? refusalOf(facts.key, outlookOf(facts, known, next)) : undefined;
+  };
   const isNotLeft = (meant: (group: GroupClaim) => boolean): string | undefined =>
-    stays(meant) ?? groups.filter(meant).flatMap((group) => whyNoneTakes(group, world(), next) ?? [])[0];
+    stays(meant) ?? groups.filter(meant).flatMap((group) => refusalFor(group, world()) ?? [])[0];
   if (change.kind === "mode" && change.mode === "standby")
     return isNotLeft(({ claim }) => claim.owner === change.node);
   if (change.kind === "disable" && change.on) return stays(({ spec }) => spec.key === change.group);
@@ -320,16 +327,6 @@ export function obstacleToChange(
   if (group === undefined || group.claim.owner === node) return undefined;
   const why = unfitness(group, node, world(), next);
   return heldInMaintenance(group, next) ?? (why && `${key} cannot run on ${node}: ${why}`);
-}
-
-/** Undefined also if no obstacle is to blame: an operator may take the last node from a group. */
-function whyNoneTakes(group: GroupClaim, world: World, record: ClusterRecord): string | undefined {
-  const [facts, { owner = "" }] = [group.facts(world.nowMs), group.claim];
-  const spares = world.order.filter((node) => node !== owner && !exclusionOf(facts.key, node, record));
-  const spare = spares.find((node) => obstacleOn(facts, world, node) !== undefined);
-  if (spare === undefined || obstacleOn(facts, world, owner) !== undefined) return undefined;
-  if (spares.some((node) => unfitness(group, node, world, record) === undefined)) return undefined;
-  return noSuccessor(facts.key, cannotServe(spare, obstacleOn(facts, world, spare) ?? "").text);
 }
 
 /** Why the rule would not move the group to that node. A node that is joining will be able to take it soon. */

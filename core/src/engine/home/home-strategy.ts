@@ -16,6 +16,7 @@ import {
   type RequestPlan,
   textField,
 } from "../../ports/index.js";
+import type { Placer } from "../forecast/outlook.js";
 import { decodeReport } from "../ownership/claim-report.js";
 import { isReady, type World } from "../ownership/world.js";
 import { restartPlan } from "../placement/request-plan.js";
@@ -33,6 +34,7 @@ import {
   planOfChange,
   planOfMoves,
 } from "./home-moves.js";
+import { placerByHome } from "./home-outlook.js";
 
 const NAMES = { field: "systole-record", saved: "homeRecord" };
 
@@ -131,6 +133,10 @@ export class HomeStrategy extends PlacementStrategy {
   /** Moves and bans count until the coordinator has ended them, so that they end on all nodes with the same version. */
   protected override record(): ClusterRecord {
     return this.suspension === undefined ? this.keeper.written() : EMPTY_RECORD;
+  }
+
+  protected placer(groups: Owned["groups"], world: World): Placer {
+    return placerByHome(groups.map((group) => group.facts(world.nowMs)), world, this.record());
   }
 
   protected writer(): string | undefined {

@@ -14,7 +14,7 @@ import type {
 import { LIMITS } from "../limits.js";
 import type { Lease } from "../watchdog/lease.js";
 import { QuorumPoll } from "./quorum-poll.js";
-import { type Row, rowFor, type Sight, type Situation, type Take, type Verdict } from "./table.js";
+import { type Row, rowFor, type Sight, sightOf, type Situation, type Take, type Verdict, verdictOfPings } from "./table.js";
 
 /** What this node may do now. */
 export interface Standing {
@@ -68,13 +68,13 @@ export class IsolationWatch {
   private inPartSinceMs: number | undefined;
   private changesAtMs = Number.POSITIVE_INFINITY;
   /** See `Seen`. */
-  private pinged: boolean | undefined;
+  pinged: boolean | undefined;
   /** The node that was added last, until it is active. It does not count as missing and has no vote, so adding a node cannot cost the quorum. */
   private newcomer: string | undefined;
 
   constructor(private readonly init: IsolationInit) {
     const { self, nextId, emit, deadMs = 0 } = init;
-    const nodes = (): readonly string[] => this.members().filter((name) => name !== this.newcomer);
+    const nodes = (): readonly string[] => this.voting();
     this.patience = patienceOf(init.keepaliveMs, deadMs, init.quorum);
     const answerWithinMs = this.patience.silentAfterMs - this.patience.askAfterMs;
     const isCutOff = (): boolean => this.cutOff;
@@ -124,6 +124,11 @@ export class IsolationWatch {
 
   members(): readonly string[] {
     return this.init.record?.members() ?? this.init.nodes;
+  }
+
+  /** The members that count for the quorum. */
+  voting(): readonly string[] {
+    return this.members().filter((name) => name !== this.newcomer);
   }
 
   /** The last decision. */
@@ -216,9 +221,7 @@ export class IsolationWatch {
       // node is down.
       return seen.hopeful && verdict === "denied" ? "asked" : verdict;
     }
-    // A ping node only shows whether this node is isolated.
-    if (seen.pinged === undefined || seen.sight === "some") return "none";
-    return seen.pinged ? "granted" : "unreachable";
+    return verdictOfPings(seen.pinged, seen.sight);
   }
 
   private settle(row: Row, seen: Seen, nowMs: number, silently: boolean): void {
@@ -386,10 +389,8 @@ function observe(
     if (!isSilent) heard += 1;
     if (ageMs < askAfterMs && !leaving.has(name)) certain.push(name);
   }
-  const isAlone = others === 0 && gaveWay.size > 0;
-  const sight = isAlone ? "left" : heard === others ? "all" : heard === 0 ? "none" : "some";
   return {
-    sight,
+    sight: sightOf(others, heard, gaveWay.size > 0),
     certain,
     missing,
     doubtful: certain.length < others,

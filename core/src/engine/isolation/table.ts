@@ -8,6 +8,18 @@ export type Sight = "all" | "some" | "none" | "left";
 /** The answer of the quorum. `none`: no quorum is configured. `asked`: it has not answered yet. */
 export type Verdict = "none" | "asked" | "granted" | "denied" | "unreachable";
 
+/** `peers`: those that count. `haveGivenWay`: others have left, and do not. */
+export function sightOf(peers: number, heard: number, haveGivenWay: boolean): Sight {
+  if (peers === 0 && haveGivenWay) return "left";
+  return heard === peers ? "all" : heard === 0 ? "none" : "some";
+}
+
+/** Without a quorum, a ping node only shows whether this node is isolated. `pinged`: undefined if there is none. */
+export function verdictOfPings(pinged: boolean | undefined, sight: Sight): Verdict {
+  if (pinged === undefined || sight === "some") return "none";
+  return pinged ? "granted" : "unreachable";
+}
+
 export interface Situation {
   /**
    * `returned`: this node was suspended for longer than deadtime and has heard no peer since. `gave-way`: it left peers behind that run groups

@@ -47,7 +47,7 @@ export class Ownership implements Protocol {
   private readonly fenceWish: FenceRequests;
   private readonly outlet: ReportPublisher;
   private readonly verdicts: GroupDecisions;
-  private readonly givingWay: GivingWay;
+  readonly givingWay: GivingWay;
   /** A cache, which is not part of the snapshot. */
   readonly #read = reportReader();
 

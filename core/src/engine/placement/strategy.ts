@@ -16,6 +16,8 @@ import {
   type RecordChange,
   type RequestPlan,
 } from "../../ports/index.js";
+import type { Picture } from "../forecast/forecast.js";
+import type { Placer } from "../forecast/outlook.js";
 import type { RecordFacts } from "../isolation/isolation.js";
 import { LIMITS } from "../limits.js";
 import type { Director } from "../ownership/director.js";
@@ -126,6 +128,7 @@ export abstract class PlacementStrategy implements RecordFacts {
   passesOn?(reported: Reported): boolean;
   /** Results that were held back, and are now due for their runners. */
   heldResults?(): readonly Reported[];
+  protected abstract placer(groups: Owned["groups"], world: World): Placer;
   /** The node that may change the record. Undefined: this node knows none. */
   protected abstract writer(): string | undefined;
   /** The version of the record according to which this node has made its claims, and the one according to which all nodes have. 0: none. */
@@ -143,6 +146,12 @@ export abstract class PlacementStrategy implements RecordFacts {
   members(): readonly string[] | undefined {
     const { members } = this.keeper.record();
     return members && Object.keys(members);
+  }
+
+  /** Adds the facts of placement and of the record to those of the `side`. */
+  picture(groups: Owned["groups"], world: World, side: Omit<Picture["side"], "present" | "roll">): Picture {
+    const [present, roll] = [[world.self, ...reachedAmong(world.peers)], this.keeper.roll()];
+    return { side: { ...side, present, roll }, rules: this.rules, record: this.record(), placer: this.placer(groups, world) };
   }
 
   abstains(): boolean {

@@ -26,7 +26,7 @@ import { isSame, type KeptRecord } from "./kept-record.js";
 import { Leader } from "./leader.js";
 import { changeMessage, type RecordMessage, recordMessage } from "./record-messages.js";
 import { entryOf, sameData } from "./settings.js";
-import { hasQuorum, nameOfVoter, whyNoVoters } from "./voters.js";
+import { nameOfVoter, quorumFor, type Roll, whyNoVoters } from "./voters.js";
 
 interface ByConsensusInit extends RecordParts {
   readonly merging: ByMerging;
@@ -184,7 +184,7 @@ export class ByConsensus {
       rule.shrinks !== true || voters.includes(name) || around.peers.has(name);
     const members = around.members(copy.current).filter(counts);
     const peers = members.filter((name) => around.peers.has(name));
-    return hasQuorum([around.self, ...peers], members, rule) && !hasQuorum(peers, members, rule);
+    return quorumFor([around.self, ...peers], members, rule) !== "denied" && quorumFor(peers, members, rule) === "denied";
   }
 
   /** Why consensus cannot begin, as a sentence. Undefined: it can. */
@@ -199,24 +199,25 @@ export class ByConsensus {
     );
   }
 
-  /** The problems of the voters, as parts of a sentence. */
-  troubles(): readonly string[] {
-    const { around } = this.init;
-    const reports = this.replica.reports();
-    const { all: witnesses } = this.replica.witnesses;
-    const voters = Object.keys(this.replica.voter.accepted?.voters ?? {}).flatMap((id) => {
+  /** `isFailing`: this node's disk. */
+  roll(isFailing: boolean): Roll {
+    const { replica, init: { around } } = this;
+    const { voters = {} } = replica.voter.accepted ?? {};
+    const troubleOf = (id: string): string | undefined => {
       const name = nameOfVoter(id);
-      const report = reports.find((one) => nameOfVoter(one.id) === name);
-      if (around.peers.get(name)?.status?.isFailing === true)
-        return `${name} cannot write to its state directory`;
-      if (report === undefined)
-        return witnesses.some((one) => one.name === name) ? [] : `${name} is not heard`;
-      return report.id === id ? [] : `${name} has lost its state`;
+      const witness = replica.witnesses.lastSeen(name);
+      const node = name === around.self ? { isFailing, report: replica.saved } : around.peers.get(name)?.status;
+      if (witness?.failure !== undefined) return `${name}: ${witness.failure.failure}`;
+      if (node?.isFailing === true) return `${name} cannot write to its state directory`;
+      const { report } = witness ?? node ?? {};
+      if (report === undefined) return `${name} is not heard`;
+      return report.id === id ? undefined : `${name} has lost its state`;
+    };
+    const silent = replica.witnesses.all.flatMap(({ name }) => {
+      const { failure } = replica.witnesses.lastSeen(name) ?? {};
+      return failure === undefined || failure.isUnsupported === true ? [] : name;
     });
-    return [
-      ...voters,
-      ...witnesses.flatMap(({ name, failure }) => (failure ? `${name}: ${failure.failure}` : [])),
-    ];
+    return { voters, troubles: Object.fromEntries(Object.keys(voters).map((id) => [id, troubleOf(id)])), silent };
   }
 
   /** The coordinator, unless its disk or its release keeps it from leading. */

@@ -29,7 +29,7 @@ import { readRecordMessage } from "./record-messages.js";
 import type { PeerRecord, RecordStatus } from "./record-status.js";
 import { byName, entryOf, sameData } from "./settings.js";
 import { type Situation, Surroundings } from "./surroundings.js";
-import { nameOfVoter, readVotingRule, voterId } from "./voters.js";
+import { nameOfVoter, readVotingRule, type Roll, voterId } from "./voters.js";
 
 export interface RecordKeeperInit extends Pick<
   PolicyInit,
@@ -281,6 +281,10 @@ export class RecordKeeper {
     };
   }
 
+  roll(): Roll {
+    return this.consensus.roll(this.disk.isFailing(this.nowMs));
+  }
+
   private begin(nowMs: number): void {
     const {
       around,
@@ -380,7 +384,8 @@ export class RecordKeeper {
     const troubles = [
       ...(disk.isFailing(nowMs) ? [`${init.self} cannot write to its state directory`] : []),
       ...(this.around.situation.awaitsFence ? ["a node waits to be fenced"] : []),
-      ...consensus.troubles(),
+      ...Object.values(this.roll().troubles).flatMap((trouble) => trouble ?? []),
+      ...consensus.replica.witnesses.all.flatMap(({ name, failure }) => (failure ? `${name}: ${failure.failure}` : [])),
     ];
     const lack = consensus.hasBegun()
       ? "this node does not reach a majority of the voters"
@@ -389,7 +394,15 @@ export class RecordKeeper {
       writer === undefined
         ? lack
         : `${writer} writes the cluster record, and the change was not confirmed in time`;
-    return `${what} (${troubles.join(", ") || "see `systole status`"})`;
+    return `${what} (${[...new Set(troubles)].join(", ") || "see `systole status`"})`;
+  }
+
+  /** A forced deletion needs no majority, if it names all members that are not heard. */
+  private wayOut(): string {
+    const { around, copy } = this;
+    const missing = around.lacking(around.members(copy.current));
+    if (missing.length === 0) return "repair these voters; a witness may be installed anew with its secret";
+    return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run \`systole node delete ${missing.join(" ")} --force\``;
   }
 
   private problem(): string | undefined {
@@ -397,9 +410,9 @@ export class RecordKeeper {
     // A node without a quorum says so already.
     if (around.situation.isApart) return undefined;
     if (nowMs >= this.stalledAtMs && consensus.mustCatchUp())
-      return `this node may have missed changes of the cluster record, so it starts no group: ${this.whyNot()}; bring a missing voter back, or see docs/record.md`;
+      return `this node may have missed changes of the cluster record, so it starts no group: ${this.whyNot()}; ${this.wayOut()}`;
     if (nowMs >= this.stalledAtMs && consensus.hasBegun())
-      return `no setting can be changed: ${this.whyNot()}; bring a missing voter back, or see docs/record.md`;
+      return `no setting can be changed: ${this.whyNot()}; ${this.wayOut()}`;
     const witness = consensus.replica.witnesses.all.find(
       ({ name, failure }) => failure !== undefined && consensus.view().voters.includes(name),
     );

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { VotingRule } from "../../ports/index.js";
-import { hasQuorum } from "./voters.js";
+import { quorumFor } from "./voters.js";
 
 const witnesses = ["witness w"];
 
@@ -17,5 +17,5 @@ it.each<[string, string, VotingRule, boolean]>([
   ["a", "abc", { witnesses }, false],
   ["a", "abc", { witnesses, witnessRole: "any" }, true],
 ])("%s of %s with %j has the quorum: %s", (side, members, rule, has) => {
-  expect(hasQuorum(side.split(""), members.split(""), rule)).toBe(has);
+  expect(quorumFor(side.split(""), members.split(""), rule) !== "denied").toBe(has);
 });

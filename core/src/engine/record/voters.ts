@@ -33,14 +33,26 @@ export function whyNoVoters(rule: VotingRule | undefined, members: number): stri
   return "a majority needs three nodes, or two and a witness";
 }
 
-/** Whether the quorum would be granted to these members, provided that its witnesses answer. */
-export function hasQuorum(side: readonly string[], members: readonly string[], rule: VotingRule): boolean {
+/** What the quorum would answer to these members. `witness`: it is granted if the witnesses answer. */
+export function quorumFor(side: readonly string[], members: readonly string[], rule: VotingRule): "granted" | "denied" | "witness" {
   const { witnesses = [], witnessRole: role = "tie", splitsInTwo = false } = rule;
   const isPair = members.length === 2;
   const hasWitness = witnesses.length > 0 && (role !== "pair" || isPair);
-  if ((hasWitness && role !== "tie") || (isPair && splitsInTwo)) return side.length > 0;
+  if (side.length === 0) return "denied";
+  if (isPair && splitsInTwo) return "granted";
   const lead = 2 * totalOf(side, rule) - totalOf(members, rule);
-  return lead > 0 || (lead === 0 && (hasWitness || side.includes(tieBreakerAmong(members, rule) ?? "")));
+  if (hasWitness && (role !== "tie" || lead === 0)) return "witness";
+  return lead > 0 || (lead === 0 && side.includes(tieBreakerAmong(members, rule) ?? "")) ? "granted" : "denied";
+}
+
+/** The voters, and which of them could vote now. */
+export interface Roll {
+  /** Empty without consensus. */
+  readonly voters: Voters;
+  /** By the id of a voter: why it could not, as a sentence. */
+  readonly troubles: Readonly<Record<string, string | undefined>>;
+  /** The witnesses that do not answer, with or without a vote. */
+  readonly silent: readonly string[];
 }
 
 export interface Electorate {

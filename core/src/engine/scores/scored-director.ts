@@ -362,7 +362,7 @@ export class ScoredDirector implements Director {
     );
   }
 
-  private stateBy(
+  stateBy(
     rules: PlacementRules,
     world: World,
     record = this.init.record(),

@@ -13,7 +13,10 @@ import type {
   RecordChange,
   RequestPlan,
 } from "../../ports/index.js";
+import { placerByRules } from "../forecast/by-rules.js";
+import type { Placer } from "../forecast/outlook.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
+import type { World } from "../ownership/world.js";
 import { restartPlan } from "../placement/request-plan.js";
 import { type Configured, type Owned, PlacementStrategy } from "../placement/strategy.js";
 import { changedRecord } from "../record/change-record.js";
@@ -132,6 +135,10 @@ export class ScoredStrategy extends PlacementStrategy {
     if (change === undefined || "refused" in change) return change;
     const judged = judgeChange(change, this.rules, record);
     return "refused" in judged ? judged : director.planChange(judged, changedRecord(record, judged));
+  }
+
+  protected placer(_groups: Owned["groups"], world: World): Placer {
+    return placerByRules(this.rules, this.director.stateBy(this.rules, world));
   }
 
   protected writer(): string | undefined {

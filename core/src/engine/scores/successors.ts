@@ -1,5 +1,6 @@
 // Foresees where groups would go if some nodes were lost. A cache, and no part of a snapshot.
 import type { PlacementRules } from "../../ports/index.js";
+import { withoutNodes } from "../forecast/by-rules.js";
 import { type Index, indexOf } from "../lookups.js";
 import type { PlacedInstance } from "../rules/outcome.js";
 import type { Places } from "../rules/place.js";
@@ -34,7 +35,7 @@ export class Successors {
     if (!this.current.has(key)) {
       const last = this.former.get(key);
       const placement = last?.placement ?? new SlicedPlacement();
-      const places = placement.advance(rules, without(lost, (this.state ??= state())));
+      const places = placement.advance(rules, withoutNodes(lost, (this.state ??= state())));
       const instancesOf =
         places === last?.places
           ? last?.instancesOf
@@ -47,12 +48,4 @@ export class Successors {
   deadline(): number {
     return Math.min(...Array.from(this.current.values(), ({ placement }) => placement.deadline()));
   }
-}
-
-function without(lost: readonly string[], state: PlacementState): PlacementState {
-  return {
-    ...state,
-    nodes: state.nodes.map((node) => (lost.includes(node.name) ? { ...node, standing: "lost" } : node)),
-    running: state.running.filter(({ node }) => !lost.includes(node)),
-  };
 }

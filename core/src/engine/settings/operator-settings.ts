@@ -11,6 +11,8 @@ import type {
   RecordChange,
   RecordStamp,
 } from "../../ports/index.js";
+import { outlooksOf } from "../forecast/by-rules.js";
+import { refusalOf } from "../forecast/outlook.js";
 import { type Answer, PendingRequests } from "../operator-requests.js";
 import { cannotServe, everyNodeBut, firstOnes } from "../reason.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
@@ -377,11 +379,11 @@ interface Changed {
 
 /** Why the change cannot take effect, as a sentence. Undefined: it can. */
 export function obstacleTo(change: RecordChange, changed: Changed): string | undefined {
-  if (change.kind === "mode" && change.mode === "standby") return whyNotLeft(changed, { node: change.node });
+  if (change.kind === "mode" && change.mode === "standby") return refusalToVacate(changed, { node: change.node });
   if (change.kind === "disable" && change.on) return whyItStays(changed, { group: change.group });
   if (change.kind !== "wish") return undefined;
   const { kind, group, node } = change.wish;
-  if (kind === "ban") return whyNotLeft(changed, { group, node });
+  if (kind === "ban") return refusalToVacate(changed, { group, node });
   const { rules, state, record } = changed;
   const standing = state.nodes.find(({ name }) => name === node)?.standing;
   // A node that is joining will be able to take the group soon.
@@ -402,30 +404,23 @@ function isPromotable(group: string, { groups }: PlacementRules): boolean {
   return groups.some(({ name, promotable }) => name === group && promotable !== undefined);
 }
 
-/** An operator may take the last node from a group. But it is refused if only a fault keeps the others from serving, which the operator may not know of. */
-function whyNotLeft(
+/** Asks the forecast about the groups that a standby or a ban takes from a node. */
+function refusalToVacate(
   changed: Changed,
   of: { readonly group?: string; readonly node: string },
 ): string | undefined {
-  const { rules, state, record } = changed;
+  const { rules, state } = changed;
   const situation = situationOf(rules, state);
   if (!hasHindrances(situation)) return undefined;
   const { instances } = finished(placing(rules, state));
   const stays = whyItStays(changed, of, instances);
   if (stays !== undefined) return stays;
-  const isSpare = (node: string): boolean => node !== of.node && record.modes[node] === undefined;
-  const unheard = state.nodes.find(({ name, standing }) => standing === "unreachable" && isSpare(name));
-  const clones = new Set(rules.groups.flatMap(({ name, clone }) => (clone === undefined ? [] : name)));
-  for (const { group, node: next } of instances) {
-    const obstacles = situation.obstaclesOf(group);
-    const isServed =
-      situation.runningOf(group).some(({ node }) => node === of.node) &&
-      !obstacles.some(({ node }) => node === of.node);
-    if (!isServed || clones.has(group) || group !== (of.group ?? group)) continue;
-    const obstacle = obstacles.find(({ node }) => (next === undefined ? isSpare(node) : node === next));
-    if (obstacle !== undefined) return noSuccessor(group, cannotServe(obstacle.node, obstacle.reason).text);
-    if (next === undefined && unheard !== undefined)
-      return noSuccessor(group, `${unheard.name} is alive, and cannot be reached`);
+  for (const [group, outlook] of outlooksOf(instances, situation)) {
+    const isHere = ({ node }: { readonly node: string }): boolean => node === of.node;
+    const isServed = situation.runningOf(group).some(isHere) && !situation.obstaclesOf(group).some(isHere);
+    const isMeant = group === (of.group ?? group) && situation.rulesOf(group)[0]?.clone === undefined;
+    const refusal = isServed && isMeant ? refusalOf(group, outlook) : undefined;
+    if (refusal !== undefined) return refusal;
   }
   return undefined;
 }
@@ -435,10 +430,6 @@ function hasHindrances(situation: Situation): boolean {
   const { obstacles = [], nodes, running } = situation.state;
   if (obstacles.length > 0 || nodes.some(({ standing }) => standing === "unreachable")) return true;
   return running.some((one) => isLeftAlone(one, situation));
-}
-
-export function noSuccessor(group: string, why: string): string {
-  return `no other node can serve ${group} now: ${why}; to stop it all the same, run \`systole disable ${group}\``;
 }
 
 /** Why the first matching group that is in maintenance cannot move. */

@@ -22,12 +22,18 @@ export class Verdicts {
     return this.init.receipts.waitMsOf(node);
   }
 
+  /** Why the node would not count as fenced, however long it were silent. */
+  whyNever(node: string): string | undefined {
+    const heard = this.init.receipts.of(node);
+    const counts = this.init.rules.byQuorum && (heard === undefined || heard.note?.byQuorum === true);
+    return counts ? undefined : `${node} does not fence by watchdog`;
+  }
+
   /** There must be one period, as long as the wait, in which this side had the quorum and none of its nodes has heard the node. */
   byQuorum(node: string, nowMs: number): Countdown {
-    const { rules, receipts, lease } = this.init;
-    const heard = receipts.of(node);
-    if (!rules.byQuorum || (heard !== undefined && heard.note?.byQuorum !== true))
-      return { obstacle: `${node} does not fence by watchdog` };
+    const { receipts, lease } = this.init;
+    const obstacle = this.whyNever(node);
+    if (obstacle !== undefined) return { obstacle };
     const { grant } = lease;
     if (grant?.side.includes(node) === true || (grant === undefined && this.isRecent(node, nowMs)))
       return { obstacle: `${node} is still heard` };

@@ -24,6 +24,7 @@ import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { SUBPROCESS_TIMEOUT_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { newFinding } from "../../node/problems/problems.js";
 import { checkCode } from "../../node/status/alerts.js";
+import { riskSentences, risksIn } from "../../node/status/forecast.js";
 import { loadComparison } from "../sync/index.js";
 import { clockOffsets, compareNodes, fileFindings } from "./compare-nodes.js";
 import type { Finding } from "./daemon-findings.js";
@@ -48,7 +49,7 @@ export interface DoctorDocument {
   readonly unanswered: readonly Unanswered[];
   /** One without `node` is about the cluster. */
   readonly findings: readonly Finding[];
-  /** Risks that do not concern a failover. They change no exit code, and stop no update. */
+  /** Risks that may be intended, or do not concern a failover. They change no exit code, and stop no update. */
   readonly warnings: readonly Finding[];
 }
 
@@ -109,7 +110,11 @@ export async function clusterFindings(
     examined,
     unanswered,
     findings,
-    warnings: examinations.flatMap((one) => runtimeWarnings(one, parts.nowMs())),
+    warnings: [
+      ...riskSentences(risksIn(status.forecast))
+        .filter(({ text }) => !findings.some((one) => one.text === text))
+        .map(({ groups, text }) => newFinding("single-point-of-failure", groups, { reason: text })),
+      ...examinations.flatMap((one) => runtimeWarnings(one, parts.nowMs()))],
   };
 }
 
@@ -158,7 +163,7 @@ export function findingsText(
   );
   const warned = withTheirNodes(warnings).flatMap((one) => [
     "",
-    paint(output, "bold", `Warning for ${sanitize(one.nodes)}`),
+    paint(output, "bold", `Warning for ${sanitize(one.nodes) || "the cluster"}`),
     ...linesOf(one),
   ]);
   return `${[...head, ...sections, ...warned].join("\n")}\n`;

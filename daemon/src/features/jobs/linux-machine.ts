@@ -4,7 +4,7 @@ import { constants, createReadStream, existsSync, writeFileSync } from "node:fs"
 import { mkdir, open, readFile, readlink, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { secretsIn, specOf } from "@systole/core";
+import { type Loss, secretsIn, specOf } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import { FileStore, NodeProcesses } from "@systole/core/node";
 import { timeLimit, type ProcessResult, withoutSecrets } from "@systole/core/ports";
@@ -18,12 +18,13 @@ import { askDaemon } from "../../node/control/control-client.js";
 import { noteDrill } from "../../node/host/watchdog-drill.js";
 import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { askCosts } from "../../node/peers/ask-forecast.js";
 import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { declarationOf } from "../../node/problems/problems.js";
 import { startClient } from "./drill-client.js";
 import { type UpdateOrder } from "./job.js";
 import { askThrough } from "./job-client.js";
-import { SETTLE_MS, type Absence, type Machine, type Obstacle } from "./machine.js";
+import { SETTLE_MS, type Machine, type Obstacle } from "./machine.js";
 import { directoryOptions, logPath, recordedWorker, startDetached, type Place } from "./worker-process.js";
 
 const LIMITS = { timeoutMs: 120_000, maxOutputBytes: 16 * 1024 * 1024 } as const;
@@ -32,13 +33,9 @@ const ANSWER_MS = 5000;
 const RENEW_MS = 15_000;
 const KILL_GRACE_MS = 30_000;
 const SHOWN_OUTPUT = { bytes: 1500, lines: 10 } as const;
-/** Longer values are data of agents, which no rule compares. */
-const MAX_ATTRIBUTE_CHARACTERS = 255;
 
 const Finding = v.object({ name: v.string(), text: v.string(), node: v.optional(v.string()) });
 const Findings = v.object({ findings: v.array(Finding) });
-const Served = v.array(v.object({ group: v.string(), servedBy: v.array(v.string()) }));
-const Simulated = v.object({ acts: v.tuple([v.object({ groups: Served })]) });
 
 export function linuxMachine(place: Place): Machine {
   const { node, runDir } = place;
@@ -57,7 +54,7 @@ export function linuxMachine(place: Place): Machine {
     },
     operate: async (operation) => void (await ask(place, { ...operation, timeoutMs: SETTLE_MS }, SETTLE_MS)),
     doctor: (scope) => doctor(place, scope),
-    simulate: (absence) => simulate(place, absence),
+    forecast: (loss, groups) => forecast(place, loss, groups),
     runCommand: (order) => runCommand(order, place),
     noteWatchdog: (drill) => noteDrill(place.stateDir, drill),
     installedVersion: async () => daemonVersion(),
@@ -116,30 +113,11 @@ async function doctor(place: Place, scope: "cluster" | "node"): Promise<readonly
   throw refusal(`\`systole doctor\` failed on ${place.node}: ${stderr.trim() || "it did not end in time"}`);
 }
 
-async function simulate(place: Place, { node, how, groups }: Absence): Promise<readonly Obstacle[]> {
-  const { modes = {} } = (await ask(place, { command: "status" })).status?.record ?? {};
-  const standby = Object.keys(modes).flatMap((name) => (name === node ? [] : ["--standby", name]));
-  const cluster = ["--ha-dir", place.haDir, "--node", place.node, ...(await attributeOptions(place))];
-  const args = ["simulate", "--json", ...cluster, ...standby, `--${how}`, node];
-  const { document, stderr } = await runSystole(args, LIMITS);
-  if (!v.is(Simulated, document)) {
-    const why = stderr.trim() || "run it to see why";
-    return [{ name: "not-simulated", text: `\`systole simulate --${how} ${node}\` has no result: ${why}` }];
-  }
-  return document.acts[0].groups
-    .filter(({ group, servedBy }) => groups.includes(group) && servedBy.every((one) => one === node))
-    .map(({ group }) => ({ name: "group-unserved", text: `no node would serve ${group} without ${node}` }));
-}
-
-/** The current attributes of the nodes, as options of `systole simulate`. */
-async function attributeOptions(place: Place): Promise<readonly string[]> {
-  const answer = await ask(place, { command: "attributes" }).catch(() => undefined);
-  const { forever = {}, reboot = {} } = answer?.attributes ?? {};
-  return [...Object.entries(forever), ...Object.entries(reboot)].flatMap(([node, values]) =>
-    Object.entries(values)
-      .filter(([, value]) => value.length <= MAX_ATTRIBUTE_CHARACTERS)
-      .map(([name, value]) => `--attribute=${node}:${name}=${value}`),
-  );
+async function forecast({ runDir, node }: Place, loss: Loss, meant: readonly string[]): Promise<readonly Obstacle[]> {
+  const costs = (await askCosts(runDir, node, [loss])) ?? [];
+  return costs
+    .filter(({ of, groups }) => of === "service" && groups.some((group) => meant.includes(group)))
+    .map(({ cause, text: said }) => ({ name: cause === "copies" ? "failover-unsafe" : "group-unserved", text: said }));
 }
 
 /** The command writes to the worker's log itself: a pipe would break in the middle of an upgrade if the worker died. */

@@ -1,4 +1,5 @@
 // All that a worker can see and do, on its machine and in the cluster. Every call may be its last: the worker can die before or after it.
+import type { Loss } from "@systole/core";
 import type { Store } from "@systole/core/ports";
 import { refusal } from "../../kit/exit-codes.js";
 import type { Operation } from "../../node/control/protocol.js";
@@ -26,8 +27,8 @@ export interface Machine {
   operate(operation: Operation): Promise<void>;
   /** The findings of `systole doctor` that could keep a node from taking over. */
   doctor(scope: "cluster" | "node"): Promise<readonly Obstacle[]>;
-  /** The groups that no node would serve, according to `systole simulate`. */
-  simulate(absence: Absence): Promise<readonly Obstacle[]>;
+  /** Those of the groups that no node would serve after the loss. */
+  forecast(loss: Loss, groups: readonly string[]): Promise<readonly Obstacle[]>;
   runCommand(order: UpdateOrder): Promise<void>;
   installedVersion(): Promise<string>;
   /** Whether the daemon runs the program and the runtime that are installed. */
@@ -57,8 +58,6 @@ export interface Machine {
   startClient(urls: readonly string[]): Promise<DrillClient>;
 }
 
-/** `groups` must go on without `node`. */
-export type Absence = { node: string; how: "standby" | "power-off"; groups: readonly string[] };
 export type Obstacle = { readonly name: string; readonly text: string; readonly node?: string | undefined };
 
 /** Throws with the obstacles that the operator has not accepted. */

@@ -37,9 +37,9 @@ async function check(worker: Worker, { fault, group, owner, observer }: DrillOrd
   const status = await worker.settled();
   const owners = ownersIn(status);
   if (owners[group] !== owner) throw refusal(`${group} has just left ${owner}; try again`);
-  const how = fault === "move" || fault === "stop-service" ? "standby" : "power-off";
+  const how = fault === "move" || fault === "stop-service" ? "standby" : "lost";
   const groups = how === "standby" ? [group] : Object.keys(owners);
-  requireNone(await machine.simulate({ node: owner, how, groups }), job.ignore);
+  requireNone(await machine.forecast({ how, name: owner }, groups), job.ignore);
   return status;
 }
 

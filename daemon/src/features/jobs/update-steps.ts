@@ -79,8 +79,7 @@ class Turn {
       throw refusal(`${node} is in maintenance; \`systole node online ${node}\` ends that`);
     const owners = ownersIn(status);
     const groups = Object.keys(owners).filter((group) => owners[group] === node);
-    const absence = { node, how: "standby", groups } as const;
-    if (groups.length > 0) requireNone(await machine.simulate(absence), worker.job.ignore);
+    requireNone(await machine.forecast({ how: "standby", name: node }, groups), worker.job.ignore);
     await this.save({ owners, wasInStandby: mode === "standby", replication: status.replication });
     const line = `${node} hands over ${groups.join(", ")}, and lets open connections finish`;
     return { step: "hand-over", line: groups.length > 0 ? line : undefined };

@@ -9,6 +9,7 @@ import { askDaemon } from "../../node/control/control-client.js";
 import { type OperateOptions, printResult, requestOperation } from "../../node/control/operate.js";
 import { whyNoMachine } from "../../node/control/policy-request.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { askCosts, warnOf } from "../../node/peers/ask-forecast.js";
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRollingEdit } from "../jobs/index.js";
@@ -103,7 +104,7 @@ async function addMajority(runDir: string): Promise<boolean> {
 export function replaceNode(written: string, options: InviteOptions, terminal: Terminal): Promise<number> {
   return report("node replace", options, terminal, async (): Promise<Outcome> => {
     const name = written.toLowerCase();
-    const { nodes, fencing = [] } = await statusOf(options.runDir);
+    const { node: self, nodes, fencing = [] } = await statusOf(options.runDir);
     const members = nodes.filter(({ kind }) => kind === "normal");
     const state = members.find((node) => node.name === name)?.state;
     if (state === undefined)
@@ -122,6 +123,7 @@ export function replaceNode(written: string, options: InviteOptions, terminal: T
     const others = members.flatMap((node) => (node.name === name ? [] : node.name));
     const answers = await askNodes(options.runDir, "nodes", { ask: "members" }, { nodes: others });
     expectAll(answers, "the new machine must hear every other node, so start it, or restore the connection");
+    warnOf(await askCosts(options.runDir, self, [{ how: "deleted", name }]), terminal.err);
     const invited = await invitation(options, await givenTokens(options, terminal));
     const isRevoked = await vacate(name, answers, options.runDir);
     const sentences = [
@@ -167,10 +169,11 @@ export function deleteNodes(
   const { runDir, force, yes = false } = options;
   const names = written.map((name) => name.toLowerCase());
   const work = async (): Promise<Answer> => {
+    const { node: self, nodes } = await statusOf(runDir);
+    warnOf(await askCosts(runDir, self, names.map((name) => ({ how: "deleted", name }))), terminal.err);
     const question = `If ${names.join(" or ")} still runs, two clusters will serve the same groups, and what was changed there is lost. Have you made sure that each is off?`;
     if (force === true && (await confirmation({ yes }, false)(question)) !== true)
       return { ok: false, reason: "cancelled; nothing was changed", changed: false };
-    const { nodes } = await statusOf(runDir);
     const keys = await askDaemon(controlSocketPath(runDir), { command: "keys" }, { timeoutMs: ANSWER_MS });
     const request = { command: "node", edit: { kind: "delete", nodes: names }, stop: true, force } as const;
     const answer = await requestOperation(request, options, terminal);

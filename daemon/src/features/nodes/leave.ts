@@ -11,6 +11,7 @@ import type { Answer } from "../../node/control/cluster-handle.js";
 import { type OperateOptions, requestOperation } from "../../node/control/operate.js";
 import { NewcomerFile } from "../../node/host/newcomer-file.js";
 import { takenUnits } from "../../node/host/taken-units.js";
+import { askCosts } from "../../node/peers/ask-forecast.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { copiesOf, isIndispensable } from "./copies.js";
@@ -42,7 +43,7 @@ export function leave(options: LeaveOptions, shown: Terminal): Promise<number> {
     if (!hasDaemon && !hasLeft && !existsSync(join(haDir, "systole.yaml")))
       return { changed: false, sentences: ["This machine is not a node of a cluster."] };
     const status = hasDaemon && !hasLeft ? await statusAfterLeaves(runDir) : undefined;
-    const obstacle = hasLeft ? undefined : (whyToStay(status) ?? (await whyDataStays(status, runDir)));
+    const obstacle = hasLeft ? undefined : (whyToStay(status) ?? (status && (await whyNeeded(status, runDir))));
     if (obstacle !== undefined && !force) throw new Error(`nothing was changed: ${obstacle}`);
     const question = questionFor(status, await takenUnits(stateDir));
     if ((await confirmation(options, false)(question)) !== true)
@@ -74,20 +75,18 @@ function whyToStay(status: StatusDocument | undefined): string | undefined {
   const peers = heardPeers(status);
   if (peers.length === 0)
     return `${self} hears no other node, so the cluster cannot be told; restore the connection, or leave with --force`;
-  for (const { key, copyOf = key, obstacles = [] } of groups.filter(({ owner }) => owner === self)) {
-    const { modes = {}, maintenance = [], wishes = [] } = record ?? {};
+  const { modes = {}, maintenance = [] } = record ?? {};
+  for (const { key, copyOf = key } of groups.filter(({ owner }) => owner === self))
     if (modes[self] === "maintenance" || maintenance === "cluster" || maintenance.includes(copyOf))
       return `${copyOf} is in maintenance on ${self}, so it would not be handed over; end the maintenance first`;
-    const bans = wishes.filter(({ kind, group, role }) => kind === "ban" && group === key && !role);
-    const unable = new Set([...Object.keys(modes), ...[...bans, ...obstacles].map(({ node }) => node)]);
-    if (peers.every((peer) => unable.has(peer)))
-      return `no other node can take ${copyOf} over; \`systole status\` shows why. With --force it stops`;
-  }
   return undefined;
 }
 
-async function whyDataStays(status: StatusDocument | undefined, runDir: string): Promise<string | undefined> {
-  const { node = "", groups = [] } = status ?? {};
+async function whyNeeded({ node, groups }: StatusDocument, runDir: string): Promise<string | undefined> {
+  const costs = await askCosts(runDir, node, [{ how: "deleted", name: node }]);
+  const texts = costs?.flatMap(({ cause, text }) => (cause === "quorum" ? [] : text));
+  if (texts !== undefined) return texts.length === 0 ? undefined : `${texts.join("; ")}. With --force it leaves all the same`;
+  // The daemon of an earlier release makes no forecast.
   const own = groups.filter(({ copyOf, home }) => copyOf !== undefined && home === node);
   for (const { name } of own.flatMap(({ resources }) => resources))
     if (isIndispensable(node, await copiesOf(runDir, name)))

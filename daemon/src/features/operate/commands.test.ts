@@ -1,7 +1,6 @@
 import {
   EMPTY_RECORD,
   type ClusterRecord,
-  type NodeView,
   type OperatorRequest,
   type RecordChange,
 } from "@systole/core/ports";
@@ -196,32 +195,5 @@ describe("the status", () => {
     const document = statusDocument({ ...status, policy: { ...status.policy, record: kept } });
     expect(document.record).toMatchObject({ version: 3, by: "alpha", agreedConfiguration: true });
     expect(JSON.stringify(document)).not.toContain("secret");
-  });
-});
-
-describe("a command that takes a node out", () => {
-  const [alpha] = sampleStatus().nodes;
-  const agreement = { by: "consensus", voters: [] } as const;
-
-  it.each([
-    ["stop", "master b c", {}, /^$/],
-    ["stop", "master b", {}, /no node can take over if b fails/],
-    ["stop", "master b", { needsThisNode: true }, /no quorum, so every group stops/],
-    ["node standby", "master b", { needsThisNode: true }, /no node can take over if b fails/],
-    ["node standby B", "master b resting", {}, /no node can take over if master fails/],
-    ["node standby", "master resting", {}, /the last node that can serve/],
-    ["node standby resting", "master resting", {}, /^$/],
-  ])("%s among %s %o warns, and goes on without a terminal", async (line, names, needs, warning) => {
-    const status = sampleStatus();
-    const record: ClusterRecord = { ...EMPTY_RECORD, modes: { resting: "standby" } };
-    daemon.cluster.current = {
-      ...status,
-      nodes: names.split(" ").map((name) => ({ ...(alpha as NodeView), name })),
-      policy: { ...status.policy, record, agreement: { ...agreement, ...needs } },
-    };
-    const result = said(line);
-    await expect.poll(() => daemon.cluster.stops + daemon.cluster.requests.length).toBe(1);
-    if (line === "stop") await daemon.close();
-    expect((await result).err.replace(/^systole stop:.*\n/m, "")).toMatch(warning);
   });
 });

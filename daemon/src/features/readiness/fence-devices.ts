@@ -27,11 +27,14 @@ export function fenceDevices({ handle }: Pick<DaemonContext, "handle">): Source 
       for (const node of peers) {
         const last = verdicts.get(node);
         if (performance.now() < (last?.untilMs ?? 0)) continue;
-        const { self, policy } = handle.status();
+        const { self, policy, forecasts } = handle.status();
         // A fence needs the device for itself.
         if (signal.aborted || policy.fencing !== undefined) break;
-        const alerts = alertsOf(self, await handle.fencing.test(node));
+        const test = await handle.fencing.test(node);
+        const alerts = alertsOf(self, test);
         const failures = alerts.length === 0 ? 0 : (last?.failures ?? 0) + 1;
+        if (test.ok) forecasts?.fenceFailures.delete(node);
+        else if (failures > 1) forecasts?.fenceFailures.set(node, `${self} cannot fence ${node}`);
         verdicts.set(node, { alerts, failures, untilMs: performance.now() + pauseAfter(failures) });
       }
       const known = peers.flatMap((node) => verdicts.get(node) ?? []);

@@ -2,13 +2,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { EMPTY_RECORD, loggerOf, type ResourceAgent } from "@systole/core/ports";
+import { loggerOf, type ResourceAgent } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { RecentEntries } from "../../node/journal/journal.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import type { JournalEntry } from "../../node/journal/journal-entry.js";
 import { FakeCluster } from "../../testkit/fake-cluster.js";
-import { bans } from "./bans.js";
 import { fenceDevices } from "./fence-devices.js";
 import { isBroken } from "./interfaces.js";
 import { problemEvents } from "./problem-events.js";
@@ -160,26 +159,6 @@ it("reports a fence device that fails twice in a row, until it works again", asy
   handle.fencing = { ...handle.fencing, test: async (node) => ({ node, ok: true, devices: [other] }) };
   vi.advanceTimersByTime(20_000);
   expect(await texts()).toEqual([]);
-});
-
-it("names the groups that no node would take over, while there is a ban", async () => {
-  const { handle } = daemon();
-  const step = (kind: "stop" | "start", group: string) => ({
-    id: "",
-    kind,
-    group,
-    node: "",
-    after: [],
-    why: "",
-  });
-  const actions = [step("stop", "web"), step("start", "web"), step("stop", "batch")];
-  const source = bans({ handle: Object.assign(handle, { planRequest: () => ({ actions }) }) });
-  expect(await source.examine(signal)).toEqual({});
-  const record = { ...EMPTY_RECORD, wishes: [{ kind: "ban", group: "web", node: "master" } as const] };
-  handle.current = { ...handle.current, policy: { ...handle.current.policy, record } };
-  expect((await source.examine(signal)).alerts?.map(({ text }) => text)).toEqual([
-    "no node would serve batch if cluster1 failed",
-  ]);
 });
 
 it("writes one event for a problem that lasts and one for its end, and none for a short one", async () => {

@@ -5,7 +5,6 @@ import * as v from "valibot";
 import { pause } from "../../kit/until-interrupted.js";
 import { livingPeers } from "../../node/peers/living-peers.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
-import { bans } from "./bans.js";
 import { certificates } from "./certificates.js";
 import { cloudAddresses, movesInCloud, testCloudAddresses } from "./cloud-addresses.js";
 import { directories } from "./directories.js";
@@ -78,7 +77,6 @@ export function startReadiness(context: DaemonContext): DaemonTask {
     cloudAddresses,
     fenceDevices,
     certificates,
-    bans,
     revokedSenders,
     problemEvents,
   };

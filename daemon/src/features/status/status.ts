@@ -23,6 +23,7 @@ import { unansweredSentences } from "../../node/control/call-answers.js";
 import { askReading } from "../../node/control/control-client.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import { alertsIn, checkCode } from "../../node/status/alerts.js";
+import { namesText, riskSentences, risksIn } from "../../node/status/forecast.js";
 import { replicationOf } from "../../node/status/replication.js";
 import type { Replication } from "../../node/status/replication-schema.js";
 import type { Alert, StatusDocument } from "../../node/status/status-schema.js";
@@ -366,8 +367,20 @@ export function formatStatus(status: StatusDocument, output: Output): string {
     "\n",
     tableText(groups, GROUP_COLUMNS, room),
     status.groups.length === 0 ? "  none: the configuration has no group\n" : "",
+    ...forecastLines(status, room).map((line) => `${line}\n`),
     refused > 0 ? `\n${sentenceLines(refusedFrames(refused), room).join("\n")}\n` : "",
   ].join("");
+}
+
+/** A risk that is a problem has been shown among the alerts. */
+function forecastLines({ forecast = [], alerts = [] }: StatusDocument, room: Room): readonly string[] {
+  const risks = riskSentences(risksIn(forecast)).map(({ text }) => text);
+  const safe = forecast.flatMap(({ group, isSafe }) => (isSafe ? group : []));
+  const texts = [
+    ...(safe.length === 0 ? [] : [`${namesText(safe)} would still be served if any one node failed`]),
+    ...risks.filter((text) => !alerts.some((alert) => alert.text === text)),
+  ];
+  return texts.length === 0 ? [] : ["", ...texts.flatMap((text) => sentenceLines({ text, indent: "  " }, room))];
 }
 
 /** With two media every frame arrives twice, which a sealer counts as a replay. After a peer's start, frames of its last life may still arrive. */

@@ -95,6 +95,11 @@ function groupMetrics(status: StatusDocument): readonly Family[] {
       enabled.map((group) => ({ labels: { group }, value: flag(served.has(group)) })),
     ),
     gauge(
+      "systole_group_failover_safe",
+      "1 if the group would be served, with every commit, if any one node or witness were lost now.",
+      (status.forecast ?? []).map(({ group, isSafe }) => ({ labels: { group }, value: flag(isSafe) })),
+    ),
+    gauge(
       "systole_group_disabled",
       "1 if an operator has disabled the group, or one that it needs.",
       groupNames(status).map((group) => ({ labels: { group }, value: flag(disabled.has(group)) })),

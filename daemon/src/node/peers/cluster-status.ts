@@ -3,11 +3,13 @@ import { setTimeout as after } from "node:timers/promises";
 import { isResourceFailure, typed } from "@systole/core/events";
 import type { NodeView } from "@systole/core/ports";
 import * as v from "valibot";
+import { groupBy } from "../../kit/group-by.js";
 import { checked, failure, unansweredAmong, type NodeAnswer } from "../control/call-answers.js";
 import { declarationOf } from "../problems/problems.js";
 import { isOfOneNode } from "../status/alerts.js";
+import { risksIn, withForecast } from "../status/forecast.js";
 import { statusDocument } from "../status/status-document.js";
-import { Alert, type StatusDocument } from "../status/status-schema.js";
+import { Alert, Risk, type StatusDocument } from "../status/status-schema.js";
 import type { DaemonContext, Service } from "./service.js";
 
 /** How long the status waits for a peer, and for one that left the last question unanswered. */
@@ -25,6 +27,8 @@ const Problems = v.object({
   failures: v.array(v.object({ group: v.string(), reason: v.string() })),
   /** Groups whose open connections the node still serves after a planned move. */
   drains: v.optional(v.array(v.string()), []),
+  /** Those of its forecast that other nodes may not see: each has its own way to a witness and to a fence device. */
+  risks: v.optional(v.array(v.object({ group: v.string(), ...Risk.entries }))),
 });
 type Problems = v.InferOutput<typeof Problems>;
 
@@ -53,6 +57,7 @@ export const statusService: Service<v.InferOutput<typeof Input>> = {
       return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
     return {
       ...own,
+      risks: risksIn(status.forecast).filter(({ cause, without }) => without !== status.node && (cause === "quorum" || cause === "fencing")),
       alerts: status.alerts?.filter((one) => isOfOneNode(one) || declarationOf(one).isShared) ?? [],
     };
   },
@@ -147,5 +152,11 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
     });
     return failures === undefined ? group : { ...group, failures };
   });
-  return { ...status, alerts, groups: withDrains(groups, problems), unanswered: unansweredAmong(answers) };
+  const told = groupBy([...problems.values()].flatMap(({ risks = [] }) => risks), ({ group }) => group);
+  const forecast = status.forecast?.map(({ group, risks: own }) => {
+    const all = [...own, ...(told.get(group) ?? []).map(({ group: _, ...risk }) => risk)];
+    const risks = [...groupBy(all, ({ without }) => without).values()].map(([first]) => first);
+    return { group, isSafe: risks.length === 0, risks };
+  });
+  return { ...withForecast(status, forecast), alerts, groups: withDrains(groups, problems), unanswered: unansweredAmong(answers) };
 }

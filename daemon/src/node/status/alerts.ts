@@ -2,6 +2,7 @@
 import { groupBy } from "../../kit/group-by.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { declarationOf, isProblem, newAlert } from "../problems/problems.js";
+import { namesText, riskSentences, risksIn } from "./forecast.js";
 import { replicationBehind, replicationOf } from "./replication.js";
 import { replicationAlerts } from "./replication-alerts.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
@@ -16,12 +17,14 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
   const explained = (alert: Alert): Alert =>
     reported.find(({ name, about }) => name === alert.name && about[0] === alert.about[0]) ?? alert;
   const others = reported.filter((one) => !isProblem(one, "node-standby"));
+  const ofBans = banAlerts(status);
   const lacksSpare = ({ about: [group = ""] }: Alert): boolean =>
-    reported.some((one) => isProblem(one, "no-spare") && one.about.includes(group));
+    ofBans.some((one) => one.about.includes(group));
   const all = [
     ...groupAlerts(status),
     ...obstacleAlerts(status),
     ...spareAlerts(status),
+    ...ofBans,
     ...replicationAlerts(status).filter((one) => !isProblem(one, "failover-unsafe") || !lacksSpare(one)),
     ...ownAlerts(status),
     ...diskAlerts(status),
@@ -62,10 +65,17 @@ function ownAlerts(status: Situation): readonly Alert[] {
     ...(isCutOff ? [newAlert("cut-off", [node], fields)] : []),
     ...(!isCutOff && lost.length > 0 ? [newAlert("carrier-lost", names, fields)] : []),
     ...(!isCutOff && isolation?.serves === false
-      ? [newAlert("may-not-serve", [node], { node, why: isolation.why, holder })]
+      ? [newAlert("may-not-serve", [node], { node, why: isolation.why, holder, advice: holder === undefined ? wayToQuorum(status) : undefined })]
       : []),
     ...(addressGuard?.state === "down" ? [newAlert("address-guard-down", [node], {})] : []),
   ];
+}
+
+/** A forced deletion needs no quorum, if it names all members that are not heard. */
+function wayToQuorum({ nodes, agreement }: Situation): string | undefined {
+  const missing = nodes.flatMap(({ name, kind, state }) => (kind !== "ping" && state === "dead" ? name : []));
+  if (agreement?.by !== "consensus" || missing.length === 0) return undefined;
+  return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run \`systole node delete ${missing.join(" ")} --force\``;
 }
 
 /** Places with the same reason share one alert, because state and journal are usually on one disk. */
@@ -334,10 +344,11 @@ function spareAlerts(status: Situation): readonly Alert[] {
   });
 }
 
-/** The first names, and the number of further ones. */
-function namesText(names: readonly string[], most = 5): string {
-  const more = names.length - most;
-  return more > 0 ? `${names.slice(0, most).join(", ")} and ${more} more` : names.join(", ");
+/** A ban is easily forgotten. Other risks have alerts of their own, or are what the configuration asks for. */
+function banAlerts(status: Situation): readonly Alert[] {
+  if (status.record?.wishes.some(({ kind }) => kind === "ban") !== true) return [];
+  const risks = risksIn(status.forecast).filter(({ cause }) => cause === "placement");
+  return riskSentences(risks).map(({ groups, text }) => newAlert("no-spare", groups, { reason: text }));
 }
 
 /** Groups that are served, but have a failed resource or have failed on other nodes. */

@@ -1,7 +1,7 @@
 // Adds the replicated resources to the status of a running node, and hides the attributes in which their copies report to each other.
 import { type Cluster, type ClusterModel, REPORT_PREFIX } from "@systole/core";
 import type { Clock, GroupView, PolicyView } from "@systole/core/ports";
-import { isInStep, obstacleOn, successorsOf } from "./replication.js";
+import { isInStep } from "./replication.js";
 import type { Copy, Replication } from "./replication-schema.js";
 import type { ClusterStatus } from "./status-document.js";
 
@@ -26,9 +26,7 @@ export class ReplicationWatch {
         sinceMs.set(key, beganMs);
         return { ...copy, notFollowingMs: Math.round(nowMs - beganMs) };
       });
-      const one = { ...view, group, boundGroups: groupsBoundTo(group, model), copies };
-      const why = one.isFailoverSafe ? whyNoneServes(one, status.policy) : undefined;
-      return why === undefined ? one : { ...one, isFailoverSafe: false, why };
+      return { ...view, group, boundGroups: groupsBoundTo(group, model), copies };
     });
     this.sinceMs = sinceMs;
     if (replication.length === 0) return status;
@@ -39,13 +37,6 @@ export class ReplicationWatch {
     });
     return { ...status, policy: { ...withoutReports(policy), groups }, replication };
   }
-}
-
-/** The copies know only about their data, and placement about the rest. */
-function whyNoneServes(replication: Replication, { record, groups }: PolicyView): string | undefined {
-  const obstacles = successorsOf(replication, record).map((node) => obstacleOn(node, replication, groups));
-  if (obstacles.includes(undefined)) return undefined;
-  return obstacles[0] ?? "an operator has banned every standby that could take over";
 }
 
 /** The group has the rule that `--standby-address` writes. */

@@ -43,7 +43,7 @@ describe("the status of a replicated resource", () => {
     ["a new setting", { copies: { alpha: { restartFor: "port" } } }, ["restart-needed"], true],
     ["no synchronous standby", { view: UNSAFE }, ["failover-unsafe"], true],
     ["two nodes without a witness", { view: { ...UNSAFE, hasAutomaticFailover: false } }, [], true],
-    ["banned standbys", { record: { wishes: BANS } }, ["failover-unsafe"], true],
+    ["banned standbys", { record: { wishes: BANS } }, ["no-spare"], true],
     [
       "maintenance",
       { copies: { bravo: { state: "waiting" } }, record: { maintenance: ["db"] } },
@@ -88,10 +88,10 @@ describe("shortfallOf", () => {
 });
 
 it("a failover is not safe while no standby can serve the address", () => {
-  const seen = (...obstructed: string[]) => replicatedStatus({ obstructed }).replication?.[0];
+  const seen = (...obstructed: string[]) => documentOf({ obstructed }).replication?.[0];
   expect(seen("bravo")).toMatchObject({ isFailoverSafe: true });
   expect(seen("bravo", "charlie")).toMatchObject({
     isFailoverSafe: false,
-    why: "bravo cannot serve web: no link",
+    why: "web: bravo cannot serve it: no link",
   });
 });

@@ -16,6 +16,8 @@ import { declared } from "../../kit/schemas.js";
 import type { LateBeats } from "../journal/journal-watcher.js";
 import { alertsOf } from "./alerts.js";
 import type { FullDisk } from "./asked-checks.js";
+import { withForecast } from "./forecast.js";
+import type { ForecastWatch } from "./forecast-watch.js";
 import { whyUnsettled, withRealRoles } from "./replication.js";
 import type { Replication } from "./replication-schema.js";
 import { type Alert, StatusDocument } from "./status-schema.js";
@@ -48,7 +50,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument {
     problems: [...(status.problems ?? []), ...suspendedRequests(policy)],
     counters: status.counters,
   });
-  const situation = { ...seen, groups: withRealRoles(seen) };
+  const situation = withForecast({ ...seen, groups: withRealRoles(seen) }, status.forecasts?.current());
   const { schemaVersion, node, stable, why, ...rest } = situation;
   return { schemaVersion, node, stable, why, alerts: alertsOf(situation, status.alerts), ...rest };
 }
@@ -133,6 +135,8 @@ export interface ClusterStatus {
   readonly policy: PolicyView;
   /** Absent: no resource replicates. */
   readonly replication?: readonly Replication[];
+  /** Asked only for a document, because most readers of the status need no forecast. */
+  readonly forecasts?: ForecastWatch;
   /** Problems among the nodes that an operator has to solve, as sentences. Absent: none. */
   readonly problems?: readonly string[];
   /** What the features of this node report. Absent: nothing. */

@@ -7,12 +7,13 @@ import { lifeOfSeed, live, shrink, transcriptOf } from "@systole/sim";
 import { agreementLife } from "../agreement/life.js";
 import type { ScriptCoverage } from "../coverage/recorder.js";
 import { allBranches, coverageTable } from "../coverage/report.js";
+import { forecastLife } from "../forecast/life.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
 import { withSpanCheck } from "../span-check.js";
 import type { Asked, LifeKind, LivedSeed } from "./lived-seed.js";
 import { compareLives, type LivedDecisions, recordLives } from "./recorded-lives.js";
 
-const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--threads N] [--init | --mixed | --placed | --watchdog | --agreement] [--coverage [--json FILE]] [--record]
+const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--threads N] [--init | --mixed | --placed | --watchdog | --agreement | --forecast] [--coverage [--json FILE]] [--record]
   --seeds N    number of simulated lives (default 1000)
   --from SEED  seed of the first life; each further life has the next number (default 1)
   --threads N  number of lives at a time (default: one for each core)
@@ -21,6 +22,7 @@ const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--threads N] [--
   --placed     simulate clusters with placement rules
   --watchdog   simulate clusters that fence by watchdog or by a shared disk
   --agreement  simulate commands, joins and deletions beside failing disks, and check that they are linearizable
+  --forecast   ask for forecasts, cause those losses, and compare
   --coverage   print which share of the engine and of the message code was reached
   --json FILE  with --coverage: write every branch to a file, as JSON
   --record     record the decisions of these lives; later runs report lives whose decisions have changed
@@ -55,6 +57,7 @@ function wanted(args: readonly string[]): Wanted {
       mixed: { type: "boolean" },
       placed: { type: "boolean" },
       agreement: { type: "boolean" },
+      forecast: { type: "boolean" },
       watchdog: { type: "boolean" },
     },
   });
@@ -65,7 +68,7 @@ function wanted(args: readonly string[]): Wanted {
   );
   const threads = Math.max(1, wholeNumber("threads", values.threads ?? String(availableParallelism())));
   const { coverage = false, json, record = false } = values;
-  const [kind, other] = (["init", "mixed", "placed", "watchdog", "agreement"] as const).filter(
+  const [kind, other] = (["init", "mixed", "placed", "watchdog", "agreement", "forecast"] as const).filter(
     (one) => values[one] === true,
   );
   if (other !== undefined)
@@ -118,6 +121,7 @@ function explain({ seed, complaints }: LivedSeed, kind: LifeKind | undefined): v
     `\nseed ${seed}: ${complaints.map(({ check, atMs, what }) => `${check} at ${atMs} ms: ${what}`).join("; ")}`,
   );
   if (kind === "agreement") return say(agreementLife(seed).story.join("\n"));
+  if (kind === "forecast") return say(forecastLife(seed).story.join("\n"));
   const { init, lives } = shrink(withSpanCheck(lifeOfSeed(seed, AUTHENTICATOR, kind)));
   say(`as small as it gets (${lives} lives):\n`);
   say(transcriptOf(init.scene, init.schedule, init.seed, AUTHENTICATOR));

@@ -1,10 +1,11 @@
 // Runs the simulated life of a seed, whatever its kind.
 import { lifeOfSeed, live, type Complaint, type LifeKind as SceneKind } from "@systole/sim";
 import { agreementLife } from "../agreement/life.js";
+import { forecastLife } from "../forecast/life.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
 import { withSpanCheck } from "../span-check.js";
 
-export type LifeKind = SceneKind | "agreement";
+export type LifeKind = SceneKind | "agreement" | "forecast";
 
 export interface Asked {
   readonly seed: number;
@@ -28,6 +29,7 @@ export interface LivedSeed {
 
 export function lived({ seed, kind }: Asked): LivedSeed {
   if (kind === "agreement") return { ...agreementLife(seed), seed, fingerprint: "", decisions: "" };
+  if (kind === "forecast") return { ...forecastLife(seed), seed, fingerprint: "", decisions: "" };
   const init = lifeOfSeed(seed, AUTHENTICATOR, kind);
   const life = live(withSpanCheck(init));
   const { nodes, heartbeats = [] } = init.scene;

@@ -1,0 +1,132 @@
+// Answers one question: after these losses, would each group be served, and with every commit? It asks the code that would act, in this order:
+//   survivors.ts   the count of the votes and the table of isolation: may the other nodes serve, start groups, and write the record?
+//   the host       replication: which copies could be the primary with nothing lost?
+//   a `Placer`     placement: where would each group run?
+// A forecast changes nothing, and no step of the engine makes one.
+import type { ClusterRecord, GroupView, PlacementRules, RecordChange } from "../../ports/index.js";
+import { indexOf } from "../lookups.js";
+import { changedRecord } from "../record/change-record.js";
+import type { Work } from "../rules/allocation.js";
+import { groupNames } from "../rules/situation.js";
+import type { Hindrance, Loss, Outlook, Placer } from "./outlook.js";
+import { namesOf, prospectsOf, type Side } from "./survivors.js";
+
+/** What only the host of the engine knows. */
+export interface HostFacts {
+  /** Why a quorum did not answer its last check. */
+  readonly silence?: string | undefined;
+  /** By node: why the last test of its fence devices has failed. */
+  readonly fenceFailures?: ReadonlyMap<string, string>;
+  /** As `ReplicaDesk.forecast`. */
+  readonly copies?: (
+    resource: string,
+    loss: { readonly nodes: readonly string[]; readonly how: "lost" | "stopped" | "deleted"; readonly whyNoRecord?: string },
+  ) => { readonly primaries: readonly string[]; readonly why?: string; readonly mayLose?: string } | undefined;
+}
+
+/** The cluster at one moment, as one node sees it. */
+export interface Picture {
+  readonly side: Side;
+  readonly rules: PlacementRules;
+  readonly record: ClusterRecord;
+  readonly placer: Placer;
+}
+
+export interface GroupForecast extends Omit<Outlook, "needs"> {
+  readonly group: string;
+  /** The nodes that serve it now. */
+  readonly servedBy: readonly string[];
+  /** The commits that only the lost nodes may have. */
+  readonly mayLose?: string | undefined;
+}
+
+export class Forecaster {
+  /** The nodes and witnesses that could be lost. */
+  readonly names: readonly string[];
+  /** The nodes that serve each group now. */
+  readonly served: ReadonlyMap<string, readonly string[]>;
+
+  constructor(
+    private readonly picture: Picture,
+    views: readonly GroupView[],
+    private readonly copies: HostFacts["copies"],
+  ) {
+    const { side, rules } = picture;
+    const viewsOf = indexOf(views.filter(serves), ({ key, copyOf = key }) => [copyOf]);
+    this.names = [...side.present.toSorted(), ...(side.voting?.witnesses ?? [])];
+    this.served = new Map(rules.groups.map(({ name }) => [name, viewsOf(name).flatMap(({ owner = [] }) => owner)]));
+  }
+
+  /** Plain data. While it stays the same, so does the forecast for the loss of each of `names`. */
+  basis(): unknown {
+    const { side, rules, record, placer } = this.picture;
+    const copies = this.names.map((name) => this.copiesAfter([{ how: "lost", name }], undefined));
+    return [side, rules, record.modes, record.wishes, record.maintenance, placer.known, [...this.served], copies];
+  }
+
+  *after(given: readonly Loss[]): Work<readonly GroupForecast[]> {
+    const { side, rules, record, placer } = this.picture;
+    const losses = given.map((loss) => ("group" in loss ? { ...loss, group: groupNames(rules.groups).get(loss.group) ?? loss.group } : loss));
+    const { noService, noStart, whyNoRecord } = prospectsOf(side, losses);
+    const copies = this.copiesAfter(losses, whyNoRecord);
+    const placed = yield* placer.place({
+      gone: namesOf(losses, "lost", "stopped", "deleted"),
+      record: losses.flatMap(changesOf).reduce((last, change) => changedRecord(last, change), record),
+      elections: copies.filter(({ group, nodes }) => nodes.join() !== this.served.get(group)?.join()),
+    });
+    const forecasts = new Map<string, GroupForecast>();
+    const forecastOf = (group: string): GroupForecast => {
+      const known = forecasts.get(group);
+      if (known !== undefined) return known;
+      const servedBy = this.served.get(group) ?? [];
+      const { nodes: all = [], hindrance: unplaced, needs = [] } = placed.get(group) ?? {};
+      const nodes = all.filter((node) => noStart === undefined || servedBy.includes(node));
+      // The promotion of a group may need a group that starts after its copies.
+      forecasts.set(group, { group, servedBy, nodes });
+      const lost = copies.find((one) => one.group === group && one.nodes.length === 0);
+      const hindrance: Hindrance | undefined =
+        noService ??
+        (lost && { cause: "copies", why: lost.why ?? "no copy could be promoted" }) ??
+        needs.flatMap((name) => forecastOf(name).hindrance ?? [])[0] ??
+        (nodes.length === 0 ? (unplaced ?? noStart) : undefined);
+      const forecast = { group, servedBy, nodes: hindrance ? [] : nodes, hindrance, mayLose: lost?.mayLose };
+      forecasts.set(group, forecast);
+      return forecast;
+    };
+    return [...this.served.keys()].map(forecastOf);
+  }
+
+  /** For each replicated resource, the nodes that could have the primary. */
+  private copiesAfter(losses: readonly Loss[], whyNoRecord: string | undefined) {
+    const { rules, side } = this.picture;
+    // A node that runs is stopped before it is deleted.
+    const wayOf = ({ how, name }: Loss): Loss["how"] => (how === "deleted" && side.present.includes(name) ? "stopped" : how);
+    const promotable = rules.groups.filter((group) => group.promotable !== undefined);
+    return promotable.flatMap(({ name: group, resources }) => {
+      const ended = losses.filter((loss) => side.members.includes(loss.name) && endsCopy(loss, group));
+      // After a stop in order the copies have time to go on without it, so a later loss is no double fault.
+      const how = (["lost", "deleted"] as const).find((way) => ended.every((loss) => wayOf(loss) === way)) ?? "stopped";
+      const nodes = ended.map(({ name }) => name);
+      return resources.flatMap(({ name: resource }) => {
+        const answer = this.copies?.(resource, { nodes, how, ...(whyNoRecord && { whyNoRecord }) });
+        return answer === undefined ? [] : { ...answer, group, resource, nodes: answer.primaries };
+      });
+    });
+  }
+}
+
+function serves({ state, promotable, role, owner, copyOf, obstacles = [] }: GroupView): boolean {
+  if (copyOf === undefined && obstacles.some(({ node }) => node === owner)) return false;
+  return state === "started" && (promotable === undefined || role === "promoted");
+}
+
+function endsCopy(loss: Loss, group: string): boolean {
+  return "group" in loss ? loss.how === "ban" && loss.group === group : loss.how !== "maintenance";
+}
+
+function changesOf(loss: Loss): readonly RecordChange[] {
+  const { how, name: node } = loss;
+  const role = how === "ban-promotion" && ({ role: "promoted" } as const);
+  if ("group" in loss) return [{ kind: "wish", wish: { kind: "ban", group: loss.group, node, ...role } }];
+  return how === "standby" || how === "maintenance" ? [{ kind: "mode", node, mode: how }] : [];
+}

@@ -1,0 +1,101 @@
+// What the nodes that survive some losses would be permitted to do: to serve, to start groups, and to commit to the cluster record.
+import type { IsolationPolicy, VotingRule } from "../../ports/index.js";
+import { isMajority } from "../consensus/rules.js";
+import { rowFor, sightOf, type Verdict, verdictOfPings } from "../isolation/table.js";
+import { nameOfVoter, quorumFor, type Roll } from "../record/voters.js";
+import type { Hindrance, Loss } from "./outlook.js";
+
+/** The nodes on this side of the cluster, and what decides about their quorum. */
+export interface Side {
+  readonly members: readonly string[];
+  /** This node, and the peers that it reaches. */
+  readonly present: readonly string[];
+  /** Nodes that have left, and do not count until they return. */
+  readonly gaveWay: readonly string[];
+  readonly isolation: IsolationPolicy;
+  readonly hasQuorum: boolean;
+  readonly voting: VotingRule | undefined;
+  readonly roll: Roll;
+  /** Why a quorum does not answer. */
+  readonly silence: string | undefined;
+  /** Whether a ping node answers. Undefined: there is none. */
+  readonly pinged: boolean | undefined;
+  /** The lease of the watchdog ends without the quorum. */
+  readonly leaseNeedsQuorum: boolean;
+  /** Nodes that wait to be fenced. */
+  readonly unfenced: readonly string[];
+  /** Nodes whose fence would fail, each with the reason. */
+  readonly fenceFailures: readonly (readonly [string, string])[];
+}
+
+export interface Prospects {
+  /** Set if every group would stop. */
+  readonly noService: Hindrance | undefined;
+  /** Set if no group could start on another node. */
+  readonly noStart: Hindrance | undefined;
+  readonly whyNoRecord: string | undefined;
+}
+
+export function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]): readonly string[] {
+  return losses.flatMap(({ how, name }) => (ways.includes(how) ? name : []));
+}
+
+export function prospectsOf(side: Side, losses: readonly Loss[]): Prospects {
+  const { isolation } = side;
+  const [gone, deleted] = [namesOf(losses, "lost", "stopped", "deleted"), namesOf(losses, "deleted")];
+  const members = side.members.filter((name) => !deleted.includes(name));
+  const left = members.filter((name) => side.present.includes(name) && !gone.includes(name));
+  const { verdict, why } = answerTo(left, members, gone, side);
+  const givesWay = verdict === "unreachable" && isolation === "release";
+  const gaveWay = [...side.gaveWay, ...(givesWay ? namesOf(losses, "stopped") : [])];
+  const counted = members.filter((name) => left.includes(name) || !gaveWay.includes(name));
+  const sight = sightOf(counted.length - 1, left.length - 1, gaveWay.length > 0);
+  const quorum = side.hasQuorum ? verdict : verdictOfPings(side.pinged, sight);
+  const lapses = side.leaseNeedsQuorum && left.length < counted.length && quorum !== "granted";
+  const row = rowFor({ self: lapses ? "lapsed" : "present", sight, quorum, carrier: "up", isolation });
+  const noQuorum = { cause: "quorum", why } as const;
+  const noNode = { cause: "placement", why: "no other node is there" } as const;
+  return {
+    noService: left.length === 0 ? noNode : row.serve === "no" ? noQuorum : undefined,
+    noStart: row.take === "no" ? noQuorum : unfenced(side, namesOf(losses, "lost"), deleted),
+    // A deletion chooses the voters anew.
+    whyNoRecord: deleted.length > 0 ? undefined : whyNoRecord(side.roll, gone),
+  };
+}
+
+/** The answer of the quorum to the nodes that are `left`, and the reason if that is no grant. */
+function answerTo(
+  left: readonly string[],
+  members: readonly string[],
+  gone: readonly string[],
+  { hasQuorum, voting, roll, silence, pinged }: Side,
+): { readonly verdict: Verdict; readonly why: string } {
+  if (!hasQuorum) return { verdict: verdictOfPings(pinged, "none"), why: "no ping node answers" };
+  const lack = `${left.join(", ")} would have no quorum`;
+  const counts = (name: string): boolean =>
+    voting?.shrinks !== true || left.includes(name) || gone.includes(name) || Object.keys(roll.voters).some((id) => nameOfVoter(id) === name);
+  const verdict = voting && quorumFor(left, members.filter(counts), voting);
+  if (verdict === "granted" || verdict === "denied") return { verdict, why: lack };
+  const { witnesses = [] } = voting ?? {};
+  const silent = witnesses.filter((name) => gone.includes(name) || roll.silent.includes(name));
+  // The check of a quorum fails with any one of its witnesses, but a majority of them is enough.
+  const failure = witnesses.length > 1 ? undefined : silence;
+  if (failure !== undefined) return { verdict: "unreachable", why: `${lack}: ${failure}` };
+  const answers = silent.length === 0 || 2 * silent.length < witnesses.length;
+  return { verdict: answers ? "granted" : "unreachable", why: `${lack} without ${silent.join(", ")}` };
+}
+
+function unfenced(side: Side, lost: readonly string[], deleted: readonly string[]): Hindrance | undefined {
+  const waiting = side.unfenced.find((name) => !deleted.includes(name));
+  const why = waiting === undefined ? side.fenceFailures.find(([name]) => lost.includes(name))?.[1] : `${waiting} must be fenced first`;
+  return why === undefined ? undefined : { cause: "fencing", why };
+}
+
+function whyNoRecord({ voters, troubles }: Roll, gone: readonly string[]): string | undefined {
+  const ids = Object.keys(voters);
+  const left = ids.filter((id) => !gone.includes(nameOfVoter(id)));
+  const able = left.flatMap((id) => (troubles[id] === undefined ? { id } : []));
+  if (ids.length === 0 || isMajority(voters, able)) return undefined;
+  const reasons = left.flatMap((id) => troubles[id] ?? []).join(", ");
+  return `the voters that are left could not write the cluster record${reasons && ` (${reasons})`}`;
+}

@@ -1,0 +1,15 @@
+// How a command asks the daemon of this machine what it would cost to take nodes away.
+import type { Loss } from "@systole/core";
+import { type Output, sanitize } from "../../kit/terminal.js";
+import { askNode, unlessDaemonIsDown } from "./ask-nodes.js";
+import type { Cost } from "./forecast-service.js";
+
+/** Undefined: the daemon does not answer, is of a release without forecasts, or runs beside heartbeat. */
+export async function askCosts(runDirectory: string, self: string, losses: readonly Loss[]): Promise<readonly Cost[] | undefined> {
+  const answer = await unlessDaemonIsDown(askNode(runDirectory, self, "forecast", losses));
+  return answer?.ok === true ? ((answer.value as readonly Cost[] | null) ?? undefined) : undefined;
+}
+
+export function warnOf(costs: readonly Pick<Cost, "text">[] | undefined, err: Output): void {
+  for (const { text } of costs ?? []) err.write(`warning: ${sanitize(text)}\n`);
+}

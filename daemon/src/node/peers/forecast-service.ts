@@ -1,0 +1,75 @@
+// The service `forecast`: what it would cost to take nodes away. Every command that does so asks it first.
+import type { GroupForecast, Loss } from "@systole/core";
+import * as v from "valibot";
+import { groupBy } from "../../kit/group-by.js";
+import { namesText, type Risk, riskSentences } from "../status/forecast.js";
+import type { ForecastWatch } from "../status/forecast-watch.js";
+import type { Service } from "./service.js";
+
+/** Each spare costs one placement. In a large cluster those that are not examined in this time are left to the status. */
+const SPARES_MS = 300;
+
+const Losses = v.pipe(
+  v.array(
+    v.variant("how", [
+      v.object({ how: v.picklist(["lost", "stopped", "deleted", "standby", "maintenance"]), name: v.string() }),
+      v.object({ how: v.picklist(["ban", "ban-promotion"]), name: v.string(), group: v.string() }),
+    ]),
+  ),
+  v.maxLength(100),
+);
+
+export interface Cost {
+  /** `service`: groups would stop. `commits`: no other copy may have them. `spare`: groups would no longer survive the loss of another node. */
+  readonly of: "service" | "commits" | "spare";
+  readonly cause: Risk["cause"];
+  readonly groups: readonly string[];
+  readonly text: string;
+}
+
+export const forecastService: Service<readonly Loss[]> = {
+  input: Losses,
+  forReaders: () => true,
+  answer: (losses, { handle }) => costsOf(losses, handle.status().forecasts),
+};
+
+/** Null: the policy cannot tell. */
+export async function costsOf(losses: readonly Loss[], forecasts: ForecastWatch | undefined): Promise<readonly Cost[] | null> {
+  const asker = forecasts?.asker();
+  if (asker === undefined) return null;
+  const untilMs = performance.now() + SPARES_MS;
+  const taken = losses.map(({ name }) => name);
+  const after = await asker.after(losses);
+  const costs = directCosts(after, taken.join(" and "));
+  // The quorum of the smaller cluster is another one, which `node delete` describes.
+  if (losses.some(({ how }) => how === "deleted")) return costs;
+  const served = new Set(after.flatMap(({ group, nodes }) => (nodes.length > 0 ? group : [])));
+  for (const without of new Set(after.flatMap(({ nodes }) => nodes))) {
+    const next = { how: "lost", name: without } as const;
+    const risks = stopped(await asker.after([...losses, next])).filter(({ group }) => served.has(group));
+    const known = risks.length === 0 ? [] : stopped(await asker.after([next]));
+    const added = risks.filter(({ group, cause }) => !known.some((one) => one.group === group && one.cause === cause));
+    for (const [cause, alike] of groupBy(added, (one) => one.cause))
+      for (const { groups, text } of riskSentences(alike.map((one) => ({ ...one, without }))))
+        costs.push({ of: "spare", cause, groups, text: `afterwards ${text}` });
+    if (performance.now() > untilMs) break;
+  }
+  return costs;
+}
+
+/** The groups that are served now, and would not be. */
+function stopped(forecast: readonly GroupForecast[]) {
+  return forecast.flatMap(({ group, servedBy, hindrance }) => (hindrance && servedBy.length > 0 ? { group, ...hindrance } : []));
+}
+
+function directCosts(after: readonly GroupForecast[], nodes: string): Cost[] {
+  const ofService = [...groupBy(stopped(after), ({ why }) => why).values()].map((alike): Cost => {
+    const [{ cause, why }] = alike;
+    const groups = alike.map(({ group }) => group);
+    return { of: "service", cause, groups, text: `without ${nodes} no other node can serve ${namesText(groups)}: ${why}` };
+  });
+  const ofCommits = after.flatMap(({ group, mayLose }): Cost[] =>
+    mayLose === undefined ? [] : [{ of: "commits", cause: "copies", groups: [group], text: `without ${nodes} the other copies of ${group} may lack ${mayLose}` }],
+  );
+  return [...ofService, ...ofCommits];
+}

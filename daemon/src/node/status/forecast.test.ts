@@ -1,0 +1,31 @@
+import { expect, it } from "vitest";
+import { sampleStatus } from "../../testkit/fake-cluster.js";
+import { forecastsOf } from "../../testkit/forecasts.js";
+import { EMPTY_RECORD } from "@systole/core/ports";
+import { statusDocument } from "./status-document.js";
+
+const groupsOf = (...keys: string[]) => keys.map((key) => ({ key, home: "alpha", resources: [{ name: key, agent: "dummy" }] }));
+const PAIR = { nodes: ["alpha", "bravo"], groups: groupsOf("web", "batch") };
+
+it("names the groups that no node would take over, as a problem only while there is a ban", () => {
+  const wish = { kind: "ban", group: "batch", node: "bravo" } as const;
+  const status = { ...sampleStatus(), forecasts: forecastsOf({ ...PAIR, changes: [{ kind: "wish", wish }] }) };
+  expect(statusDocument(status)).toMatchObject({
+    alerts: [],
+    forecast: [
+      { group: "web", isSafe: true },
+      { group: "batch", isSafe: false, risks: [{ without: "alpha", cause: "placement" }] },
+    ],
+  });
+  const policy = { ...status.policy, coordinator: "master", record: { ...EMPTY_RECORD, wishes: [wish] } };
+  expect(statusDocument({ ...status, policy }).alerts).toMatchObject([
+    { name: "no-spare", text: expect.stringContaining("no node would serve batch if alpha failed") },
+  ]);
+});
+
+it("keeps a forecast until a fact changes, such as the test of a fence device", () => {
+  const forecasts = forecastsOf({ ...PAIR, around: "fencing" });
+  expect(forecasts.current()).toBe(forecasts.current());
+  forecasts.fenceFailures.set("alpha", "bravo cannot fence alpha");
+  expect(forecasts.current()?.[0]?.risks).toMatchObject([{ without: "alpha", cause: "fencing" }]);
+});

@@ -1,0 +1,47 @@
+// The forecast in the status, and its sentences.
+import { groupBy } from "../../kit/group-by.js";
+import { replicationBehind } from "./replication.js";
+import type { StatusDocument } from "./status-schema.js";
+
+export type Forecast = NonNullable<StatusDocument["forecast"]>[number];
+export type Risk = Forecast["risks"][number];
+export type GroupRisk = Risk & { readonly group: string };
+
+/** A failover is safe only if the forecast says so of the replicated group, and of those that run with its primary. */
+export function withForecast<Status extends Pick<StatusDocument, "replication">>(
+  status: Status,
+  all: readonly Forecast[] | undefined,
+): Status & Pick<StatusDocument, "forecast"> {
+  if (all === undefined) return status;
+  // Placement counts a copy as promoted before its server is the primary.
+  const forecast = all.filter(({ group }) => {
+    const behind = replicationBehind(group, status);
+    return behind === undefined || behind.primary !== undefined;
+  });
+  const replication = status.replication?.map((one) => {
+    const groups = [one.group, ...one.boundGroups];
+    const risk = risksIn(forecast).find(({ group, without }) => without === one.primary && groups.includes(group));
+    if (risk === undefined || !one.isFailoverSafe) return one;
+    return { ...one, isFailoverSafe: false, why: risk.group === one.group ? risk.why : `${risk.group}: ${risk.why}` };
+  });
+  return { ...status, ...(replication && { replication }), forecast };
+}
+
+export function risksIn(forecast: readonly Forecast[] = []): GroupRisk[] {
+  return forecast.flatMap(({ group, risks }) => risks.map((risk) => ({ group, ...risk })));
+}
+
+/** One sentence for the groups that have the same risk. */
+export function riskSentences(risks: readonly GroupRisk[]): readonly { groups: string[]; text: string }[] {
+  return [...groupBy(risks, ({ without, why }) => `${without} ${why}`).values()].map((alike) => {
+    const [{ without, why }] = alike;
+    const groups = alike.map(({ group }) => group);
+    return { groups, text: `no node would serve ${namesText(groups)} if ${without} failed: ${why}` };
+  });
+}
+
+/** The first names, and the number of further ones. */
+export function namesText(names: readonly string[], most = 5): string {
+  const more = names.length - most;
+  return more > 0 ? `${names.slice(0, most).join(", ")} and ${more} more` : names.join(", ");
+}
