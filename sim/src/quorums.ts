@@ -108,10 +108,16 @@ export class SimulatedWitness implements SimulatedQuorum {
   /** As `Quorum.check`. */
   check(self: string): string | undefined {
     if (this.away) return "it did not answer";
-    const decision = decide(this.record, { op: "hello", holder: self, epoch: this.epochs.get(self) ?? 0 }, this.moment(this.world?.nowMs ?? 0, (this.date += 1)));
+    const decision = decide(
+      this.record,
+      { op: "hello", holder: self, epoch: this.epochs.get(self) ?? 0 },
+      this.moment(this.world?.nowMs ?? 0, (this.date += 1)),
+    );
     if (decision.kind !== "answer") return decision.kind;
     this.record = decision.record;
-    return decision.answer.result === "known" && decision.answer.readyInMs > 0 ? "it grants nothing yet" : undefined;
+    return decision.answer.result === "known" && decision.answer.readyInMs > 0
+      ? "it grants nothing yet"
+      : undefined;
   }
 
   hasForgotten(): boolean {

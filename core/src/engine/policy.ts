@@ -276,6 +276,7 @@ class Policy implements PolicyMachine {
       hasQuorum: init.quorum === true,
       voting: init.voting,
       silence: host.silence,
+      leaseHolder: isolation.leaseHolder(),
       pinged: isolation.pinged,
       leaseNeedsQuorum: watchdog?.lease.needsQuorum === true,
       unfenced: [...world.mustBeFenced, ...world.rivals],

@@ -241,7 +241,7 @@ class RunningCluster implements Cluster {
     return this.engine.forecaster?.({
       silence: this.quorums.silence(),
       fenceFailures,
-      // TEMP copies: (resource, loss) => this.replicas.forecast(resource, loss),
+      copies: (resource, loss) => this.replicas.forecast(resource, loss),
     });
   }
 

@@ -1,6 +1,15 @@
 // Asks every configured quorum, each with a time limit, and reports all answers. The engine combines them.
 import { checkedWitness, type EngineInput } from "../engine/index.js";
-import { type Clock, type NamedQuorumAnswer, type Quorum, type QuorumAnswer, type QuorumCheck, type QuorumQuestion, type Voting, waitFor } from "../ports/index.js";
+import {
+  type Clock,
+  type NamedQuorumAnswer,
+  type Quorum,
+  type QuorumAnswer,
+  type QuorumCheck,
+  type QuorumQuestion,
+  type Voting,
+  waitFor,
+} from "../ports/index.js";
 import { aborted, boundedCall, isQuorumAnswer, noAnswer, reasonOf } from "./plugin-call.js";
 import { WitnessVoters } from "./witness-voters.js";
 

@@ -33,8 +33,10 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
           state={group.isServed ? [`served by ${group.servers.join(", ")}`, "good"] : unservedState(group)}
         />{" "}
         <Words text={group.why} />
-        {group.replication !== undefined && !group.isDisabled && <Failover replication={group.replication} />}{" "}
-<Risks group={group} />
+        {group.replication !== undefined && !group.isDisabled && (
+          <Failover replication={group.replication} />
+        )}{" "}
+        <Risks group={group} />
       </p>
       <GroupActions group={group} status={status} />
       <Problems alerts={alertsAbout(group, status)} status={status} />

@@ -287,15 +287,19 @@ export class FakeDaemon {
     });
     this.servers.push(server);
     if (attach)
-      server.attach(this.cluster, {
-        plan: () => Promise.reject(new Error("the fake daemon has no plans")),
-        apply: () => Promise.resolve({ ok: true, reason: "every node uses the new configuration" }),
-        editNodes: ({ edit }) => this.cluster.editNodes(edit),
-        reload: () => Promise.resolve({ ok: true, reason: "no group has changed" }),
-        reloadKeys: () => this.cluster.changeKeys({ kind: "reload", mode: "permissive" }),
-        editFile: () => Promise.resolve(false),
-        restart: () => this.cluster.depart(),
-      }, this.services);
+      server.attach(
+        this.cluster,
+        {
+          plan: () => Promise.reject(new Error("the fake daemon has no plans")),
+          apply: () => Promise.resolve({ ok: true, reason: "every node uses the new configuration" }),
+          editNodes: ({ edit }) => this.cluster.editNodes(edit),
+          reload: () => Promise.resolve({ ok: true, reason: "no group has changed" }),
+          reloadKeys: () => this.cluster.changeKeys({ kind: "reload", mode: "permissive" }),
+          editFile: () => Promise.resolve(false),
+          restart: () => this.cluster.depart(),
+        },
+        this.services,
+      );
     return server;
   }
 

@@ -15,12 +15,22 @@ interface Wanted extends Pick<Scene, "nodes" | "groups">, Partial<Pick<Scene, "p
 /** Those of the first node. Its cluster is simulated at the first question. */
 export function forecastsOf({ copies, ...wanted }: Wanted): ForecastWatch {
   let engine: NodeEngine | undefined;
-  return new ForecastWatch({ forecaster: (fenceFailures) => (engine ??= engineOf(wanted)).forecaster?.({ fenceFailures, ...(copies && { copies }) }) }, new NodeClock());
+  return new ForecastWatch(
+    {
+      forecaster: (fenceFailures) =>
+        (engine ??= engineOf(wanted)).forecaster?.({ fenceFailures, ...(copies && { copies }) }),
+    },
+    new NodeClock(),
+  );
 }
 
 function engineOf({ changes = [], obstructed = [], ...scene }: Wanted): NodeEngine {
   const times = { keepaliveMs: 200, deadMs: 1000, operationMs: 10 };
-  const { cluster } = clusterOf({ around: "nothing", failback: "off", media: ["eth0"], ...times, ...scene }, 1, AUTHENTICATOR);
+  const { cluster } = clusterOf(
+    { around: "nothing", failback: "off", media: ["eth0"], ...times, ...scene },
+    1,
+    AUTHENTICATOR,
+  );
   const [self = ""] = scene.nodes;
   for (const name of scene.nodes) cluster.start(name);
   cluster.run(1000);

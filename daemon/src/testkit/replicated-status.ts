@@ -93,16 +93,27 @@ export function replicatedStatus({
   const watch = new ReplicationWatch({ views: () => [seen] }, { nowMs: () => nowMs });
   watch.addedTo(status, REPLICATED_MODEL);
   nowMs = forMs;
-  return { ...watch.addedTo(status, REPLICATED_MODEL), forecasts: forecastsWith(seen, record?.wishes ?? [], obstructed) };
+  return {
+    ...watch.addedTo(status, REPLICATED_MODEL),
+    forecasts: forecastsWith(seen, record?.wishes ?? [], obstructed),
+  };
 }
 
-function forecastsWith({ copies }: ReplicationView, wishes: ClusterRecord["wishes"], obstructed: readonly string[]): ForecastWatch {
+function forecastsWith(
+  { copies }: ReplicationView,
+  wishes: ClusterRecord["wishes"],
+  obstructed: readonly string[],
+): ForecastWatch {
   const [db, web] = REPLICATED_MODEL.groups;
   const order = { kind: "start-after", start: "web", after: "db", role: "promoted" } as const;
   return forecastsOf({
     nodes: NODES,
     groups: [{ ...db, resources: [{ name: "sql", agent: PROMOTING_AGENT, canPromote: true }] }, web],
-    placement: { sites: {}, groups: { db: { promotable: { promoted: 1 } } }, constraints: [...REPLICATED_MODEL.placement.constraints, order] },
+    placement: {
+      sites: {},
+      groups: { db: { promotable: { promoted: 1 } } },
+      constraints: [...REPLICATED_MODEL.placement.constraints, order],
+    },
     changes: wishes.map((wish) => ({ kind: "wish", wish })),
     obstructed,
     copies(_, { nodes }) {

@@ -15,12 +15,17 @@ export interface WitnessCall<Value> {
 /** The value of a proposal is undefined if it cannot be decrypted. */
 export type WitnessAnswer = (
   | { readonly voter: Voter<unknown> }
-  | { readonly failure: string; readonly isUnsupported?: boolean }) & {
+  | { readonly failure: string; readonly isUnsupported?: boolean }
+) & {
   /** The name of the witness, if no call of the engine has asked for this answer. */
-  readonly checked?: string };
+  readonly checked?: string;
+};
 
 /** The input for the answer of a witness that the host has read by itself. */
-export function checkedWitness(checked: string, answer: WitnessAnswer): Extract<PolicyInput, { kind: "witness.answered" }> {
+export function checkedWitness(
+  checked: string,
+  answer: WitnessAnswer,
+): Extract<PolicyInput, { kind: "witness.answered" }> {
   return { kind: "witness.answered", id: 0, answer: { ...answer, checked } };
 }
 
@@ -78,7 +83,7 @@ export class WitnessCalls {
     const witness = this.all.find(({ call }) => call === id);
     if (witness === undefined) return;
     this.#seen.set(witness.name, answer);
-      Object.assign(witness, { report: undefined, failure: undefined, call: undefined, atMs: nowMs }, answer);
+    Object.assign(witness, { report: undefined, failure: undefined, call: undefined, atMs: nowMs }, answer);
   }
 
   /** A witness that has changed since its last call is called at once, so that an emptied one gets its vote back. */

@@ -28,11 +28,23 @@ export function withoutNodes(lost: readonly string[], state: PlacementState): Pl
 
 function supposedState(state: PlacementState, { gone, record, elections }: Supposed): PlacementState {
   const scoresOn = (node: string) =>
-    elections.map(({ group, resource, nodes }) => ({ group, resource, node, score: nodes.includes(node) ? 1 : -1 }));
+    elections.map(({ group, resource, nodes }) => ({
+      group,
+      resource,
+      node,
+      score: nodes.includes(node) ? 1 : -1,
+    }));
   const nodes = state.nodes.map((node) => {
-    const scores = scoresOn(node.name).map(({ resource, score }) => [`replica.${resource}`, String(score)] as const);
-    const standing = node.standing === "online" || node.standing === "maintenance" ? record.modes[node.name] : undefined;
-    return { ...node, standing: standing ?? node.standing, attributes: { ...node.attributes, ...Object.fromEntries(scores) } };
+    const scores = scoresOn(node.name).map(
+      ({ resource, score }) => [`replica.${resource}`, String(score)] as const,
+    );
+    const standing =
+      node.standing === "online" || node.standing === "maintenance" ? record.modes[node.name] : undefined;
+    return {
+      ...node,
+      standing: standing ?? node.standing,
+      attributes: { ...node.attributes, ...Object.fromEntries(scores) },
+    };
   });
   const promotion = [
     ...state.promotion.filter(({ group }) => !elections.some((one) => one.group === group)),
@@ -42,11 +54,16 @@ function supposedState(state: PlacementState, { gone, record, elections }: Suppo
 }
 
 /** By the name of each group. */
-export function outlooksOf(instances: readonly PlacedInstance[], situation: Situation): ReadonlyMap<string, Outlook> {
+export function outlooksOf(
+  instances: readonly PlacedInstance[],
+  situation: Situation,
+): ReadonlyMap<string, Outlook> {
   const instancesOf = indexOf(instances, ({ group }) => [group]);
   return new Map(
     situation.groups.map(({ name }) => {
-      const needs = [...situation.needsOf(name), ...situation.promotionNeedsOf(name)].filter(isMust).map(({ after }) => after);
+      const needs = [...situation.needsOf(name), ...situation.promotionNeedsOf(name)]
+        .filter(isMust)
+        .map(({ after }) => after);
       return [name, { ...outlookOf(name, instancesOf(name), situation), needs }];
     }),
   );
@@ -54,15 +71,21 @@ export function outlooksOf(instances: readonly PlacedInstance[], situation: Situ
 
 function outlookOf(group: string, instances: readonly PlacedInstance[], situation: Situation): Outlook {
   const [{ promotable, resources = [] } = {}] = situation.rulesOf(group);
-  const placed = instances.flatMap(({ node = [], role }) => (promotable === undefined || role === "promoted" ? node : []));
+  const placed = instances.flatMap(({ node = [], role }) =>
+    promotable === undefined || role === "promoted" ? node : [],
+  );
   const obstacles = situation.obstaclesOf(group);
   const hasFailed = (node: string): boolean =>
-    situation.failures.some((one) => one.node === node && one.start === true && resources.some(({ name }) => name === one.resource));
+    situation.failures.some(
+      (one) => one.node === node && one.start === true && resources.some(({ name }) => name === one.resource),
+    );
   // Placement takes such nodes as a last resort.
   const nodes = placed.filter((node) => !hasFailed(node) && !obstacles.some((one) => one.node === node));
   if (nodes.length > 0) return { nodes };
   const [next] = placed;
-  const obstacle = obstacles.find(({ node }) => (next === undefined ? situation.standingOf(node) === "online" : node === next));
+  const obstacle = obstacles.find(({ node }) =>
+    next === undefined ? situation.standingOf(node) === "online" : node === next,
+  );
   if (obstacle !== undefined) return unserved("obstacle", cannotServe(obstacle.node, obstacle.reason).text);
   if (next !== undefined) return failedOn(next);
   const unheard = situation.state.nodes.find(({ standing }) => standing === "unreachable");

@@ -6,6 +6,7 @@
 import type { ClusterRecord, GroupView, PlacementRules, RecordChange } from "../../ports/index.js";
 import { indexOf } from "../lookups.js";
 import { changedRecord } from "../record/change-record.js";
+import type { CopyForecast, CopyLoss } from "../replication/forecast.js";
 import type { Work } from "../rules/allocation.js";
 import { groupNames } from "../rules/situation.js";
 import type { Hindrance, Loss, Outlook, Placer } from "./outlook.js";
@@ -18,10 +19,7 @@ export interface HostFacts {
   /** By node: why the last test of its fence devices has failed. */
   readonly fenceFailures?: ReadonlyMap<string, string>;
   /** As `ReplicaDesk.forecast`. */
-  readonly copies?: (
-    resource: string,
-    loss: { readonly nodes: readonly string[]; readonly how: "lost" | "stopped" | "deleted"; readonly whyNoRecord?: string },
-  ) => { readonly primaries: readonly string[]; readonly why?: string; readonly mayLose?: string } | undefined;
+  readonly copies?: (resource: string, loss: CopyLoss) => CopyForecast | undefined;
 }
 
 /** The cluster at one moment, as one node sees it. */
@@ -54,19 +52,32 @@ export class Forecaster {
     const { side, rules } = picture;
     const viewsOf = indexOf(views.filter(serves), ({ key, copyOf = key }) => [copyOf]);
     this.names = [...side.present.toSorted(), ...(side.voting?.witnesses ?? [])];
-    this.served = new Map(rules.groups.map(({ name }) => [name, viewsOf(name).flatMap(({ owner = [] }) => owner)]));
+    this.served = new Map(
+      rules.groups.map(({ name }) => [name, viewsOf(name).flatMap(({ owner = [] }) => owner)]),
+    );
   }
 
   /** Plain data. While it stays the same, so does the forecast for the loss of each of `names`. */
   basis(): unknown {
     const { side, rules, record, placer } = this.picture;
     const copies = this.names.map((name) => this.copiesAfter([{ how: "lost", name }], undefined));
-    return [side, rules, record.modes, record.wishes, record.maintenance, placer.known, [...this.served], copies];
+    return [
+      side,
+      rules,
+      record.modes,
+      record.wishes,
+      record.maintenance,
+      placer.known,
+      [...this.served],
+      copies,
+    ];
   }
 
   *after(given: readonly Loss[]): Work<readonly GroupForecast[]> {
     const { side, rules, record, placer } = this.picture;
-    const losses = given.map((loss) => ("group" in loss ? { ...loss, group: groupNames(rules.groups).get(loss.group) ?? loss.group } : loss));
+    const losses = given.map((loss) =>
+      "group" in loss ? { ...loss, group: groupNames(rules.groups).get(loss.group) ?? loss.group } : loss,
+    );
     const { noService, noStart, whyNoRecord } = prospectsOf(side, losses);
     const copies = this.copiesAfter(losses, whyNoRecord);
     const placed = yield* placer.place({
@@ -99,16 +110,15 @@ export class Forecaster {
   /** For each replicated resource, the nodes that could have the primary. */
   private copiesAfter(losses: readonly Loss[], whyNoRecord: string | undefined) {
     const { rules, side } = this.picture;
-    // A node that runs is stopped before it is deleted.
-    const wayOf = ({ how, name }: Loss): Loss["how"] => (how === "deleted" && side.present.includes(name) ? "stopped" : how);
     const promotable = rules.groups.filter((group) => group.promotable !== undefined);
     return promotable.flatMap(({ name: group, resources }) => {
       const ended = losses.filter((loss) => side.members.includes(loss.name) && endsCopy(loss, group));
       // After a stop in order the copies have time to go on without it, so a later loss is no double fault.
-      const how = (["lost", "deleted"] as const).find((way) => ended.every((loss) => wayOf(loss) === way)) ?? "stopped";
+      const how =
+        (["lost", "deleted"] as const).find((way) => ended.every((loss) => loss.how === way)) ?? "stopped";
       const nodes = ended.map(({ name }) => name);
       return resources.flatMap(({ name: resource }) => {
-        const answer = this.copies?.(resource, { nodes, how, ...(whyNoRecord && { whyNoRecord }) });
+        const answer = this.copies?.(resource, { nodes, how, whyNoRecord });
         return answer === undefined ? [] : { ...answer, group, resource, nodes: answer.primaries };
       });
     });

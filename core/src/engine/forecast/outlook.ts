@@ -2,7 +2,7 @@
 import type { ClusterRecord } from "../../ports/index.js";
 import type { Work } from "../rules/allocation.js";
 
-/** `name`: of a node, or of a witness that is lost. `lost` also stands for a machine that is frozen or cut off, and for a daemon that has died. */
+/** `name`: of a node, or of a witness that is lost. `lost` also stands for a machine that is frozen, and for a daemon that has died. */
 export type Loss =
   | { readonly how: "lost" | "stopped" | "deleted" | "standby" | "maintenance"; readonly name: string }
   | { readonly how: "ban" | "ban-promotion"; readonly name: string; readonly group: string };
@@ -33,7 +33,11 @@ export interface Supposed {
   readonly gone: readonly string[];
   readonly record: ClusterRecord;
   /** For each replicated resource that loses its primary: the nodes that could be promoted. */
-  readonly elections: readonly { readonly group: string; readonly resource: string; readonly nodes: readonly string[] }[];
+  readonly elections: readonly {
+    readonly group: string;
+    readonly resource: string;
+    readonly nodes: readonly string[];
+  }[];
 }
 
 /** A placement with the facts of one moment. Later steps of the engine do not change them. */

@@ -18,6 +18,8 @@ export interface Side {
   readonly roll: Roll;
   /** Why a quorum does not answer. */
   readonly silence: string | undefined;
+  /** The node that holds the lease of a witness. */
+  readonly leaseHolder: string | undefined;
   /** Whether a ping node answers. Undefined: there is none. */
   readonly pinged: boolean | undefined;
   /** The lease of the watchdog ends without the quorum. */
@@ -53,13 +55,20 @@ export function prospectsOf(side: Side, losses: readonly Loss[]): Prospects {
   const quorum = side.hasQuorum ? verdict : verdictOfPings(side.pinged, sight);
   const lapses = side.leaseNeedsQuorum && left.length < counted.length && quorum !== "granted";
   const row = rowFor({ self: lapses ? "lapsed" : "present", sight, quorum, carrier: "up", isolation });
-  const noQuorum = { cause: "quorum", why } as const;
   const noNode = { cause: "placement", why: "no other node is there" } as const;
+  const lost = namesOf(losses, "lost");
+  // A node that runs leaves its commits behind before it is deleted.
+  const noRecord = whyNoRecord(
+    side.roll,
+    gone.filter((name) => !deleted.includes(name) || !side.present.includes(name)),
+  );
+  // The others are without a quorum until that lease has ended, and must then catch up with the record.
+  const isStranded = noRecord !== undefined && lost.includes(side.leaseHolder ?? "");
+  const noQuorum = { cause: "quorum", why: isStranded ? noRecord : why } as const;
   return {
-    noService: left.length === 0 ? noNode : row.serve === "no" ? noQuorum : undefined,
-    noStart: row.take === "no" ? noQuorum : unfenced(side, namesOf(losses, "lost"), deleted),
-    // A deletion chooses the voters anew.
-    whyNoRecord: deleted.length > 0 ? undefined : whyNoRecord(side.roll, gone),
+    noService: left.length === 0 ? noNode : row.serve === "no" || isStranded ? noQuorum : undefined,
+    noStart: row.take === "no" ? noQuorum : unfenced(side, lost, deleted),
+    whyNoRecord: noRecord,
   };
 }
 
@@ -73,7 +82,10 @@ function answerTo(
   if (!hasQuorum) return { verdict: verdictOfPings(pinged, "none"), why: "no ping node answers" };
   const lack = `${left.join(", ")} would have no quorum`;
   const counts = (name: string): boolean =>
-    voting?.shrinks !== true || left.includes(name) || gone.includes(name) || Object.keys(roll.voters).some((id) => nameOfVoter(id) === name);
+    voting?.shrinks !== true ||
+    left.includes(name) ||
+    gone.includes(name) ||
+    Object.keys(roll.voters).some((id) => nameOfVoter(id) === name);
   const verdict = voting && quorumFor(left, members.filter(counts), voting);
   if (verdict === "granted" || verdict === "denied") return { verdict, why: lack };
   const { witnesses = [] } = voting ?? {};
@@ -87,7 +99,10 @@ function answerTo(
 
 function unfenced(side: Side, lost: readonly string[], deleted: readonly string[]): Hindrance | undefined {
   const waiting = side.unfenced.find((name) => !deleted.includes(name));
-  const why = waiting === undefined ? side.fenceFailures.find(([name]) => lost.includes(name))?.[1] : `${waiting} must be fenced first`;
+  const why =
+    waiting === undefined
+      ? side.fenceFailures.find(([name]) => lost.includes(name))?.[1]
+      : `${waiting} must be fenced first`;
   return why === undefined ? undefined : { cause: "fencing", why };
 }
 

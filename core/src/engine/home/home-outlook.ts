@@ -4,11 +4,21 @@ import { failedOn, type Outlook, type Placer, unserved } from "../forecast/outlo
 import type { GroupFacts } from "../ownership/group-claim.js";
 import { isReadyNode, type World } from "../ownership/world.js";
 import { cannotServe } from "../reason.js";
-import { barOn, eligible, exclusionOf, firstInLine, isExhausted, isLeftAlone, LEFT_ALONE, obstacleOn } from "./home-director.js";
+import {
+  barOn,
+  eligible,
+  exclusionOf,
+  firstInLine,
+  isExhausted,
+  isLeftAlone,
+  LEFT_ALONE,
+  obstacleOn,
+} from "./home-director.js";
 
 export function placerByHome(groups: readonly GroupFacts[], present: World, now: ClusterRecord): Placer {
   const fitnessOn = (group: GroupFacts, node: string): unknown =>
-    eligible(group, present, now, node) && (obstacleOn(group, present, node) ?? Number(isExhausted(group, present, node)));
+    eligible(group, present, now, node) &&
+    (obstacleOn(group, present, node) ?? Number(isExhausted(group, present, node)));
   return {
     known: groups.map((group) => [group.claim.owner, present.order.map((node) => fitnessOn(group, node))]),
     *place({ gone, record }) {
@@ -21,16 +31,21 @@ export function placerByHome(groups: readonly GroupFacts[], present: World, now:
 }
 
 export function outlookOf(group: GroupFacts, world: World, record: ClusterRecord): Outlook {
-  const { key, claim: { owner = "" } } = group;
+  const {
+    key,
+    claim: { owner = "" },
+  } = group;
   const isHeld = isLeftAlone(key, record);
-  if (isReadyNode(owner, world) && (isHeld || barOn(key, owner, record) === undefined)) return { nodes: [owner] };
+  if (isReadyNode(owner, world) && (isHeld || barOn(key, owner, record) === undefined))
+    return { nodes: [owner] };
   if (isHeld) return unserved("placement", LEFT_ALONE.text);
   const next = firstInLine(group, world, record);
   if (next !== undefined && obstacleOn(group, world, next) === undefined) return { nodes: [next] };
   const whyNot = (node: string): string | undefined =>
     isReadyNode(node, world) ? exclusionOf(key, node, record)?.text : `${node} is not there`;
   const spare = next ?? world.order.find((node) => whyNot(node) === undefined);
-  if (spare === undefined) return unserved("placement", `no node can run it: ${world.order.map(whyNot).join("; ")}`);
+  if (spare === undefined)
+    return unserved("placement", `no node can run it: ${world.order.map(whyNot).join("; ")}`);
   const obstacle = obstacleOn(group, world, spare);
   return obstacle === undefined ? failedOn(spare) : unserved("obstacle", cannotServe(spare, obstacle).text);
 }

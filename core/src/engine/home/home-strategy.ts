@@ -136,7 +136,11 @@ export class HomeStrategy extends PlacementStrategy {
   }
 
   protected placer(groups: Owned["groups"], world: World): Placer {
-    return placerByHome(groups.map((group) => group.facts(world.nowMs)), world, this.record());
+    return placerByHome(
+      groups.map((group) => group.facts(world.nowMs)),
+      world,
+      this.record(),
+    );
   }
 
   protected writer(): string | undefined {

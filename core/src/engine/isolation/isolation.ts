@@ -14,7 +14,16 @@ import type {
 import { LIMITS } from "../limits.js";
 import type { Lease } from "../watchdog/lease.js";
 import { QuorumPoll } from "./quorum-poll.js";
-import { type Row, rowFor, type Sight, sightOf, type Situation, type Take, type Verdict, verdictOfPings } from "./table.js";
+import {
+  type Row,
+  rowFor,
+  type Sight,
+  sightOf,
+  type Situation,
+  type Take,
+  type Verdict,
+  verdictOfPings,
+} from "./table.js";
 
 /** What this node may do now. */
 export interface Standing {
@@ -147,6 +156,14 @@ export class IsolationWatch {
     if (poll?.verdict(nowMs) !== "granted") return false;
     const isSplit = init.voting?.splitsInTwo === true && this.members().length === 2;
     return poll.grantsToOne() || (init.voting !== undefined && !isSplit);
+  }
+
+  /** The node that holds the lease of a witness. Undefined: none is known to. */
+  leaseHolder(): string | undefined {
+    if (this.poll?.grantsToOne() === true) return this.init.self;
+    return this.poll
+      ?.said()
+      .flatMap(({ answer }) => (answer.kind === "denied" ? (answer.holder ?? []) : []))[0];
   }
 
   /** Whether the quorum answers this node once the leaving nodes are gone. Undefined: not known yet. */

@@ -1,11 +1,13 @@
 // Lets a node leave a cluster whose remaining node cannot reach the quorum. That node would have to stop its groups once it is alone, because the one
 // that left might start again behind a partition and get the quorum. So the leaving node promises to start no group before it hears the other one
 // again; it saves the promise and publishes it, and the remaining node continues without a quorum.
-import type { PolicyInit } from "../../ports/index.js";
+import { type Message, type PolicyInit, textField, textMessage } from "../../ports/index.js";
 import { isLive } from "../nodes.js";
 import type { NodeReport } from "./claim-report.js";
 import type { GroupClaim } from "./group-claim.js";
 import { isAlone, type Peer } from "./world.js";
+
+const GIVES_WAY_FIELD = "systole-gives-way";
 
 export class GivingWay {
   /** Nodes to which this node has given way and which it has not heard since. */
@@ -30,6 +32,20 @@ export class GivingWay {
     // The peer relies on the promise until it has heard this node.
     const isHeard = report.unheard?.includes(this.self) !== true;
     if (report.ready && report.alone !== true && isHeard && this.to.includes(from)) this.to = [];
+  }
+
+  /** It repeats the promise, because a long report travels in pieces, which may arrive after it. */
+  goodbye(): Message {
+    return textMessage({
+      t: "shutdone",
+      st: "dead",
+      ...(this.to.length > 0 && { [GIVES_WAY_FIELD]: this.to.join(" ") }),
+    });
+  }
+
+  delivered(from: string, message: Message): void {
+    if (textField(message, "t") !== "shutdone") return;
+    if (textField(message, GIVES_WAY_FIELD)?.split(" ").includes(this.self) === true) this.by.add(from);
   }
 
   /** A node that is known to be off runs no groups, so the promise to it ends. */

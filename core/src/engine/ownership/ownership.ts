@@ -2,14 +2,7 @@
 // highest claim that it knows names it, and starts the group only when every living node has confirmed the claim and has stopped the group. Which
 // node should own a group is decided by placement.
 import { eventEffect } from "../../events/index.js";
-import {
-  type NodeView,
-  type PolicyInit,
-  type PolicyInput,
-  type PolicyOutput,
-  type PolicyView,
-  textMessage,
-} from "../../ports/index.js";
+import type { NodeView, PolicyInit, PolicyInput, PolicyOutput, PolicyView } from "../../ports/index.js";
 import { fenceMessage } from "../fencing/fence-message.js";
 import type { FencingCases } from "../fencing/fencing.js";
 import type { Load, WatchdogFencing } from "../fencing/watchdog-fencing.js";
@@ -69,6 +62,7 @@ export class Ownership implements Protocol {
   step(input: PolicyInput, nodes: readonly NodeView[], nowMs: number): void {
     this.init.fencing.exchange(input, nodes, nowMs);
     if (input.kind === "status.heard") this.hear(input, nodes, nowMs);
+    if (input.kind === "message.delivered") this.givingWay.delivered(input.from, input.message);
     if (input.kind === "node.changed") this.nodeChanged(input, nodes, nowMs);
     if (input.kind === "operator.requested" && input.request.kind === "stop") this.leave(input.id);
     const ours = this.groups.filter(({ claim }) => claim.owner === this.init.policy.self).length;
@@ -313,7 +307,7 @@ export class Ownership implements Protocol {
     const stuck = this.groups.some((group) => group.runner.stuck());
     this.released = true;
     // Tells the peers that no group runs here any more, so that they may take over at once. Without it they wait, and fence this node.
-    if (!stuck) this.init.emit({ kind: "message.send", message: textMessage({ t: "shutdone", st: "dead" }) });
+    if (!stuck) this.init.emit({ kind: "message.send", message: this.givingWay.goodbye() });
     this.init.emit({ kind: "released", clean: !stuck });
   }
 

@@ -151,7 +151,12 @@ export abstract class PlacementStrategy implements RecordFacts {
   /** Adds the facts of placement and of the record to those of the `side`. */
   picture(groups: Owned["groups"], world: World, side: Omit<Picture["side"], "present" | "roll">): Picture {
     const [present, roll] = [[world.self, ...reachedAmong(world.peers)], this.keeper.roll()];
-    return { side: { ...side, present, roll }, rules: this.rules, record: this.record(), placer: this.placer(groups, world) };
+    return {
+      side: { ...side, present, roll },
+      rules: this.rules,
+      record: this.record(),
+      placer: this.placer(groups, world),
+    };
   }
 
   abstains(): boolean {

@@ -184,7 +184,10 @@ export class ByConsensus {
       rule.shrinks !== true || voters.includes(name) || around.peers.has(name);
     const members = around.members(copy.current).filter(counts);
     const peers = members.filter((name) => around.peers.has(name));
-    return quorumFor([around.self, ...peers], members, rule) !== "denied" && quorumFor(peers, members, rule) === "denied";
+    return (
+      quorumFor([around.self, ...peers], members, rule) !== "denied" &&
+      quorumFor(peers, members, rule) === "denied"
+    );
   }
 
   /** Why consensus cannot begin, as a sentence. Undefined: it can. */
@@ -201,12 +204,16 @@ export class ByConsensus {
 
   /** `isFailing`: this node's disk. */
   roll(isFailing: boolean): Roll {
-    const { replica, init: { around } } = this;
+    const {
+      replica,
+      init: { around },
+    } = this;
     const { voters = {} } = replica.voter.accepted ?? {};
     const troubleOf = (id: string): string | undefined => {
       const name = nameOfVoter(id);
       const witness = replica.witnesses.lastSeen(name);
-      const node = name === around.self ? { isFailing, report: replica.saved } : around.peers.get(name)?.status;
+      const node =
+        name === around.self ? { isFailing, report: replica.saved } : around.peers.get(name)?.status;
       if (witness?.failure !== undefined) return `${name}: ${witness.failure.failure}`;
       if (node?.isFailing === true) return `${name} cannot write to its state directory`;
       const { report } = witness ?? node ?? {};
@@ -217,7 +224,11 @@ export class ByConsensus {
       const { failure } = replica.witnesses.lastSeen(name) ?? {};
       return failure === undefined || failure.isUnsupported === true ? [] : name;
     });
-    return { voters, troubles: Object.fromEntries(Object.keys(voters).map((id) => [id, troubleOf(id)])), silent };
+    return {
+      voters,
+      troubles: Object.fromEntries(Object.keys(voters).map((id) => [id, troubleOf(id)])),
+      silent,
+    };
   }
 
   /** The coordinator, unless its disk or its release keeps it from leading. */

@@ -385,7 +385,9 @@ export class RecordKeeper {
       ...(disk.isFailing(nowMs) ? [`${init.self} cannot write to its state directory`] : []),
       ...(this.around.situation.awaitsFence ? ["a node waits to be fenced"] : []),
       ...Object.values(this.roll().troubles).flatMap((trouble) => trouble ?? []),
-      ...consensus.replica.witnesses.all.flatMap(({ name, failure }) => (failure ? `${name}: ${failure.failure}` : [])),
+      ...consensus.replica.witnesses.all.flatMap(({ name, failure }) =>
+        failure ? `${name}: ${failure.failure}` : [],
+      ),
     ];
     const lack = consensus.hasBegun()
       ? "this node does not reach a majority of the voters"

@@ -34,7 +34,11 @@ export function whyNoVoters(rule: VotingRule | undefined, members: number): stri
 }
 
 /** What the quorum would answer to these members. `witness`: it is granted if the witnesses answer. */
-export function quorumFor(side: readonly string[], members: readonly string[], rule: VotingRule): "granted" | "denied" | "witness" {
+export function quorumFor(
+  side: readonly string[],
+  members: readonly string[],
+  rule: VotingRule,
+): "granted" | "denied" | "witness" {
   const { witnesses = [], witnessRole: role = "tie", splitsInTwo = false } = rule;
   const isPair = members.length === 2;
   const hasWitness = witnesses.length > 0 && (role !== "pair" || isPair);
@@ -42,7 +46,9 @@ export function quorumFor(side: readonly string[], members: readonly string[], r
   if (isPair && splitsInTwo) return "granted";
   const lead = 2 * totalOf(side, rule) - totalOf(members, rule);
   if (hasWitness && (role !== "tie" || lead === 0)) return "witness";
-  return lead > 0 || (lead === 0 && side.includes(tieBreakerAmong(members, rule) ?? "")) ? "granted" : "denied";
+  return lead > 0 || (lead === 0 && side.includes(tieBreakerAmong(members, rule) ?? ""))
+    ? "granted"
+    : "denied";
 }
 
 /** The voters, and which of them could vote now. */

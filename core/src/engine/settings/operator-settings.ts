@@ -379,7 +379,8 @@ interface Changed {
 
 /** Why the change cannot take effect, as a sentence. Undefined: it can. */
 export function obstacleTo(change: RecordChange, changed: Changed): string | undefined {
-  if (change.kind === "mode" && change.mode === "standby") return refusalToVacate(changed, { node: change.node });
+  if (change.kind === "mode" && change.mode === "standby")
+    return refusalToVacate(changed, { node: change.node });
   if (change.kind === "disable" && change.on) return whyItStays(changed, { group: change.group });
   if (change.kind !== "wish") return undefined;
   const { kind, group, node } = change.wish;

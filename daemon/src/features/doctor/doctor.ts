@@ -114,7 +114,8 @@ export async function clusterFindings(
       ...riskSentences(risksIn(status.forecast))
         .filter(({ text }) => !findings.some((one) => one.text === text))
         .map(({ groups, text }) => newFinding("single-point-of-failure", groups, { reason: text })),
-      ...examinations.flatMap((one) => runtimeWarnings(one, parts.nowMs()))],
+      ...examinations.flatMap((one) => runtimeWarnings(one, parts.nowMs())),
+    ],
   };
 }
 

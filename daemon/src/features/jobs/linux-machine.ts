@@ -113,11 +113,18 @@ async function doctor(place: Place, scope: "cluster" | "node"): Promise<readonly
   throw refusal(`\`systole doctor\` failed on ${place.node}: ${stderr.trim() || "it did not end in time"}`);
 }
 
-async function forecast({ runDir, node }: Place, loss: Loss, meant: readonly string[]): Promise<readonly Obstacle[]> {
+async function forecast(
+  { runDir, node }: Place,
+  loss: Loss,
+  meant: readonly string[],
+): Promise<readonly Obstacle[]> {
   const costs = (await askCosts(runDir, node, [loss])) ?? [];
   return costs
     .filter(({ of, groups }) => of === "service" && groups.some((group) => meant.includes(group)))
-    .map(({ cause, text: said }) => ({ name: cause === "copies" ? "failover-unsafe" : "group-unserved", text: said }));
+    .map(({ cause, text: said }) => ({
+      name: cause === "copies" ? "failover-unsafe" : "group-unserved",
+      text: said,
+    }));
 }
 
 /** The command writes to the worker's log itself: a pipe would break in the middle of an upgrade if the worker died. */

@@ -170,7 +170,14 @@ export function deleteNodes(
   const names = written.map((name) => name.toLowerCase());
   const work = async (): Promise<Answer> => {
     const { node: self, nodes } = await statusOf(runDir);
-    warnOf(await askCosts(runDir, self, names.map((name) => ({ how: "deleted", name }))), terminal.err);
+    warnOf(
+      await askCosts(
+        runDir,
+        self,
+        names.map((name) => ({ how: "deleted", name })),
+      ),
+      terminal.err,
+    );
     const question = `If ${names.join(" or ")} still runs, two clusters will serve the same groups, and what was changed there is lost. Have you made sure that each is off?`;
     if (force === true && (await confirmation({ yes }, false)(question)) !== true)
       return { ok: false, reason: "cancelled; nothing was changed", changed: false };

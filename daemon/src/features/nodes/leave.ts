@@ -43,7 +43,9 @@ export function leave(options: LeaveOptions, shown: Terminal): Promise<number> {
     if (!hasDaemon && !hasLeft && !existsSync(join(haDir, "systole.yaml")))
       return { changed: false, sentences: ["This machine is not a node of a cluster."] };
     const status = hasDaemon && !hasLeft ? await statusAfterLeaves(runDir) : undefined;
-    const obstacle = hasLeft ? undefined : (whyToStay(status) ?? (status && (await whyNeeded(status, runDir))));
+    const obstacle = hasLeft
+      ? undefined
+      : (whyToStay(status) ?? (status && (await whyNeeded(status, runDir))));
     if (obstacle !== undefined && !force) throw new Error(`nothing was changed: ${obstacle}`);
     const question = questionFor(status, await takenUnits(stateDir));
     if ((await confirmation(options, false)(question)) !== true)
@@ -85,7 +87,8 @@ function whyToStay(status: StatusDocument | undefined): string | undefined {
 async function whyNeeded({ node, groups }: StatusDocument, runDir: string): Promise<string | undefined> {
   const costs = await askCosts(runDir, node, [{ how: "deleted", name: node }]);
   const texts = costs?.flatMap(({ cause, text }) => (cause === "quorum" ? [] : text));
-  if (texts !== undefined) return texts.length === 0 ? undefined : `${texts.join("; ")}. With --force it leaves all the same`;
+  if (texts !== undefined)
+    return texts.length === 0 ? undefined : `${texts.join("; ")}. With --force it leaves all the same`;
   // The daemon of an earlier release makes no forecast.
   const own = groups.filter(({ copyOf, home }) => copyOf !== undefined && home === node);
   for (const { name } of own.flatMap(({ resources }) => resources))

@@ -177,7 +177,9 @@ const addModeCommands: Commands = (node, terminal) => {
     addOperation(node, mode, MODES[mode])
       .argument("[node]", "as `systole status` shows it; without it, this node")
       .action((name: string | undefined, options: OperateOptions) =>
-        mode === "online" ? operate({ command: "node-mode", mode, node: name }, options, terminal) : takeOut({ command: "node-mode", mode, node: name }, { ...options, yes: true }, terminal),
+        mode === "online"
+          ? operate({ command: "node-mode", mode, node: name }, options, terminal)
+          : takeOut({ command: "node-mode", mode, node: name }, { ...options, yes: true }, terminal),
       );
   addOperation(
     node,

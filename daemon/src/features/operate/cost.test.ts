@@ -16,14 +16,20 @@ async function warningsOf(line: string, status: ClusterStatus): Promise<string> 
   cluster.current = status;
   daemon.services = status.forecasts && {
     request: async ({ service, input }) => [
-      { node: status.self, ok: true, value: service === "forecast" && (await costsOf(input as Loss[], status.forecasts)) },
+      {
+        node: status.self,
+        ok: true,
+        value: service === "forecast" && (await costsOf(input as Loss[], status.forecasts)),
+      },
     ],
     withPeers: (own) => own(),
     route: () => Promise.reject(new Error("nothing is routed")),
   };
   await daemon.open();
   const ended = runCommandLine([...line.split(" "), "--run-dir", daemon.runDirectory], terminal);
-  await expect.poll(() => cluster.requests.length + cluster.edits.length, { interval: 5, timeout: 5000 }).toBe(1);
+  await expect
+    .poll(() => cluster.requests.length + cluster.edits.length, { interval: 5, timeout: 5000 })
+    .toBe(1);
   if (line === "stop") await daemon.close();
   await ended;
   return terminal.written.err.replace(/^systole stop:.*\n/m, "");
@@ -33,22 +39,30 @@ it.each([
   ["stop", "master b c", "nothing", /^$/],
   ["stop", "master b c", "majority", /afterwards .* if b failed: c would have no quorum/],
   ["stop", "master b", "nothing", /afterwards no node would serve web if b failed/],
-  ["stop", "master b", "majority", /no other node can serve web: b would have no quorum; `systole node standby`/],
+  [
+    "stop",
+    "master b",
+    "majority",
+    /no other node can serve web: b would have no quorum; `systole node standby`/,
+  ],
   ["node standby", "master b", "majority", /afterwards no node would serve web if b failed/],
   ["node standby B", "master b resting", "nothing", /afterwards no node would serve web if master failed/],
   ["node standby", "master resting", "nothing", /no other node can serve web: .*resting is in standby/],
   ["node standby resting", "master resting", "nothing", /^$/],
   ["node maintenance b", "master b", "nothing", /if master failed: .*b is in maintenance/],
   ["ban nginx b", "master b", "nothing", /if master failed: .*banned it from b/],
-] as const)("%s among %s with %s warns, and goes on without a terminal", async (line, names, around, warning) => {
-  const forecasts = forecastsOf({
-    nodes: names.split(" "),
-    around,
-    groups: [{ key: "web", home: "master", resources: [{ name: "nginx", agent: "nginx" }] }],
-    changes: [{ kind: "mode", node: "resting", mode: "standby" }],
-  });
-  expect(await warningsOf(line, { ...sampleStatus(), forecasts })).toMatch(warning);
-});
+] as const)(
+  "%s among %s with %s warns, and goes on without a terminal",
+  async (line, names, around, warning) => {
+    const forecasts = forecastsOf({
+      nodes: names.split(" "),
+      around,
+      groups: [{ key: "web", home: "master", resources: [{ name: "nginx", agent: "nginx" }] }],
+      changes: [{ kind: "mode", node: "resting", mode: "standby" }],
+    });
+    expect(await warningsOf(line, { ...sampleStatus(), forecasts })).toMatch(warning);
+  },
+);
 
 it("goes on with a daemon that makes no forecast", async () => {
   expect(await warningsOf("node standby", sampleStatus())).toBe("");
@@ -63,7 +77,11 @@ it.each<[string, Scene, RegExp]>([
   ["stop", ONE, /afterwards no node would serve db, web if bravo failed/],
   ["stop", NONE, /without alpha no other node can serve db, web/],
   ["stop", { obstructed: ["bravo"] }, /^warning: afterwards .* web if charlie failed: bravo cannot serve it/],
-  ["stop", { obstructed: ["bravo", "charlie"] }, /no other node can serve web: bravo cannot serve it: no link/],
+  [
+    "stop",
+    { obstructed: ["bravo", "charlie"] },
+    /no other node can serve web: bravo cannot serve it: no link/,
+  ],
   ["node standby bravo", ONE, /afterwards no node would serve db, web if alpha failed/],
   ["node standby charlie", ONE, /^$/],
   ["ban db bravo", ONE, /afterwards no node would serve db, web if alpha failed/],

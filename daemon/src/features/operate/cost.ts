@@ -26,7 +26,12 @@ export async function takeOut(request: Removal, options: CostOptions, terminal: 
     await askNode(options.runDir, status.node, "readiness", "before-stop", RENEW_MS).catch(() => undefined);
   const costs = (await askCosts(options.runDir, status.node, lossesOf(request, status))) ?? [];
   const keepsVote = "; `systole node standby` moves its groups away and keeps its vote";
-  warnOf(costs.map(({ of, cause, text }) => ({ text: of === "service" && cause === "quorum" ? text + keepsVote : text })), terminal.err);
+  warnOf(
+    costs.map(({ of, cause, text }) => ({
+      text: of === "service" && cause === "quorum" ? text + keepsVote : text,
+    })),
+    terminal.err,
+  );
   // One of three nodes is stopped too often for a question. A ban may be meant to stop a group, but hardly a database.
   const isGrave = costs.some(({ of, cause }) => of !== "spare" || cause !== "quorum");
   if (isGrave && (!("group" in request) || replicationBehind(request.group, status) !== undefined)) {
@@ -47,10 +52,13 @@ async function statusOf(runDirectory: string): Promise<StatusDocument | undefine
 function lossesOf(request: Removal, { node: self, groups }: StatusDocument): readonly Loss[] {
   if (request.command === "stop") return [{ how: "stopped", name: self }];
   const named = request.node?.toLowerCase();
-  if (request.command === "node-mode") return request.mode === "online" ? [] : [{ how: request.mode, name: named ?? self }];
+  if (request.command === "node-mode")
+    return request.mode === "online" ? [] : [{ how: request.mode, name: named ?? self }];
   const { command: how, group } = request;
   const owners = groups
-    .filter(({ key, copyOf = key, resources }) => copyOf === group || resources.some(({ name }) => name === group))
+    .filter(
+      ({ key, copyOf = key, resources }) => copyOf === group || resources.some(({ name }) => name === group),
+    )
     .flatMap(({ owner, role }) => (how === "ban" || role === "promoted" ? (owner ?? []) : []));
   const name = named ?? (owners.length === 1 ? owners[0] : undefined);
   return name === undefined ? [] : [{ how, name, group }];

@@ -380,7 +380,9 @@ function forecastLines({ forecast = [], alerts = [] }: StatusDocument, room: Roo
     ...(safe.length === 0 ? [] : [`${namesText(safe)} would still be served if any one node failed`]),
     ...risks.filter((text) => !alerts.some((alert) => alert.text === text)),
   ];
-  return texts.length === 0 ? [] : ["", ...texts.flatMap((text) => sentenceLines({ text, indent: "  " }, room))];
+  return texts.length === 0
+    ? []
+    : ["", ...texts.flatMap((text) => sentenceLines({ text, indent: "  " }, room))];
 }
 
 /** With two media every frame arrives twice, which a sealer counts as a replay. After a peer's start, frames of its last life may still arrive. */

@@ -5,7 +5,11 @@ import { askNode, unlessDaemonIsDown } from "./ask-nodes.js";
 import type { Cost } from "./forecast-service.js";
 
 /** Undefined: the daemon does not answer, is of a release without forecasts, or runs beside heartbeat. */
-export async function askCosts(runDirectory: string, self: string, losses: readonly Loss[]): Promise<readonly Cost[] | undefined> {
+export async function askCosts(
+  runDirectory: string,
+  self: string,
+  losses: readonly Loss[],
+): Promise<readonly Cost[] | undefined> {
   const answer = await unlessDaemonIsDown(askNode(runDirectory, self, "forecast", losses));
   return answer?.ok === true ? ((answer.value as readonly Cost[] | null) ?? undefined) : undefined;
 }

@@ -57,7 +57,9 @@ export const statusService: Service<v.InferOutput<typeof Input>> = {
       return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
     return {
       ...own,
-      risks: risksIn(status.forecast).filter(({ cause, without }) => without !== status.node && (cause === "quorum" || cause === "fencing")),
+      risks: risksIn(status.forecast).filter(
+        ({ cause, without }) => without !== status.node && (cause === "quorum" || cause === "fencing"),
+      ),
       alerts: status.alerts?.filter((one) => isOfOneNode(one) || declarationOf(one).isShared) ?? [],
     };
   },
@@ -152,11 +154,19 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
     });
     return failures === undefined ? group : { ...group, failures };
   });
-  const told = groupBy([...problems.values()].flatMap(({ risks = [] }) => risks), ({ group }) => group);
+  const told = groupBy(
+    [...problems.values()].flatMap(({ risks = [] }) => risks),
+    ({ group }) => group,
+  );
   const forecast = status.forecast?.map(({ group, risks: own }) => {
     const all = [...own, ...(told.get(group) ?? []).map(({ group: _, ...risk }) => risk)];
     const risks = [...groupBy(all, ({ without }) => without).values()].map(([first]) => first);
     return { group, isSafe: risks.length === 0, risks };
   });
-  return { ...withForecast(status, forecast), alerts, groups: withDrains(groups, problems), unanswered: unansweredAmong(answers) };
+  return {
+    ...withForecast(status, forecast),
+    alerts,
+    groups: withDrains(groups, problems),
+    unanswered: unansweredAmong(answers),
+  };
 }

@@ -12,7 +12,10 @@ const SPARES_MS = 300;
 const Losses = v.pipe(
   v.array(
     v.variant("how", [
-      v.object({ how: v.picklist(["lost", "stopped", "deleted", "standby", "maintenance"]), name: v.string() }),
+      v.object({
+        how: v.picklist(["lost", "stopped", "deleted", "standby", "maintenance"]),
+        name: v.string(),
+      }),
       v.object({ how: v.picklist(["ban", "ban-promotion"]), name: v.string(), group: v.string() }),
     ]),
   ),
@@ -34,7 +37,10 @@ export const forecastService: Service<readonly Loss[]> = {
 };
 
 /** Null: the policy cannot tell. */
-export async function costsOf(losses: readonly Loss[], forecasts: ForecastWatch | undefined): Promise<readonly Cost[] | null> {
+export async function costsOf(
+  losses: readonly Loss[],
+  forecasts: ForecastWatch | undefined,
+): Promise<readonly Cost[] | null> {
   const asker = forecasts?.asker();
   if (asker === undefined) return null;
   const untilMs = performance.now() + SPARES_MS;
@@ -48,7 +54,9 @@ export async function costsOf(losses: readonly Loss[], forecasts: ForecastWatch 
     const next = { how: "lost", name: without } as const;
     const risks = stopped(await asker.after([...losses, next])).filter(({ group }) => served.has(group));
     const known = risks.length === 0 ? [] : stopped(await asker.after([next]));
-    const added = risks.filter(({ group, cause }) => !known.some((one) => one.group === group && one.cause === cause));
+    const added = risks.filter(
+      ({ group, cause }) => !known.some((one) => one.group === group && one.cause === cause),
+    );
     for (const [cause, alike] of groupBy(added, (one) => one.cause))
       for (const { groups, text } of riskSentences(alike.map((one) => ({ ...one, without }))))
         costs.push({ of: "spare", cause, groups, text: `afterwards ${text}` });
@@ -59,17 +67,33 @@ export async function costsOf(losses: readonly Loss[], forecasts: ForecastWatch 
 
 /** The groups that are served now, and would not be. */
 function stopped(forecast: readonly GroupForecast[]) {
-  return forecast.flatMap(({ group, servedBy, hindrance }) => (hindrance && servedBy.length > 0 ? { group, ...hindrance } : []));
+  return forecast.flatMap(({ group, servedBy, hindrance }) =>
+    hindrance && servedBy.length > 0 ? { group, ...hindrance } : [],
+  );
 }
 
 function directCosts(after: readonly GroupForecast[], nodes: string): Cost[] {
   const ofService = [...groupBy(stopped(after), ({ why }) => why).values()].map((alike): Cost => {
     const [{ cause, why }] = alike;
     const groups = alike.map(({ group }) => group);
-    return { of: "service", cause, groups, text: `without ${nodes} no other node can serve ${namesText(groups)}: ${why}` };
+    return {
+      of: "service",
+      cause,
+      groups,
+      text: `without ${nodes} no other node can serve ${namesText(groups)}: ${why}`,
+    };
   });
   const ofCommits = after.flatMap(({ group, mayLose }): Cost[] =>
-    mayLose === undefined ? [] : [{ of: "commits", cause: "copies", groups: [group], text: `without ${nodes} the other copies of ${group} may lack ${mayLose}` }],
+    mayLose === undefined
+      ? []
+      : [
+          {
+            of: "commits",
+            cause: "copies",
+            groups: [group],
+            text: `without ${nodes} the other copies of ${group} may lack ${mayLose}`,
+          },
+        ],
   );
   return [...ofService, ...ofCommits];
 }

@@ -38,7 +38,8 @@ export const DOCTOR_PROBLEMS = {
     text: "{reason}",
     matters: "one failure causes an outage",
     advice: "remove the cause, unless the cluster is meant to be so",
-    meaning: "A risk in the [forecast](operating.md#the-forecast). It is a warning, and changes no exit code.",
+    meaning:
+      "A risk in the [forecast](operating.md#the-forecast). It is a warning, and changes no exit code.",
   },
   "data-stays-behind": {
     text: "{resource} keeps data in {paths}, which stays behind when its group moves",

@@ -65,7 +65,14 @@ function ownAlerts(status: Situation): readonly Alert[] {
     ...(isCutOff ? [newAlert("cut-off", [node], fields)] : []),
     ...(!isCutOff && lost.length > 0 ? [newAlert("carrier-lost", names, fields)] : []),
     ...(!isCutOff && isolation?.serves === false
-      ? [newAlert("may-not-serve", [node], { node, why: isolation.why, holder, advice: holder === undefined ? wayToQuorum(status) : undefined })]
+      ? [
+          newAlert("may-not-serve", [node], {
+            node,
+            why: isolation.why,
+            holder,
+            advice: holder === undefined ? wayToQuorum(status) : undefined,
+          }),
+        ]
       : []),
     ...(addressGuard?.state === "down" ? [newAlert("address-guard-down", [node], {})] : []),
   ];

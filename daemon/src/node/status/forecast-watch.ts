@@ -19,7 +19,9 @@ export class ForecastWatch {
   private isWorking = false;
 
   constructor(
-    private readonly cluster: { forecaster(fenceFailures: ReadonlyMap<string, string>): Forecaster | undefined },
+    private readonly cluster: {
+      forecaster(fenceFailures: ReadonlyMap<string, string>): Forecaster | undefined;
+    },
     private readonly clock: Pick<Clock, "nowMs" | "wakeAt">,
   ) {}
 
@@ -29,7 +31,9 @@ export class ForecastWatch {
     const forecaster = this.cluster.forecaster(this.fenceFailures);
     if (forecaster === undefined) return undefined;
     // The reports of copies change with every commit.
-    const basis = JSON.stringify(forecaster.basis(), (key, value: unknown) => (key.startsWith(REPORT_PREFIX) ? undefined : value));
+    const basis = JSON.stringify(forecaster.basis(), (key, value: unknown) =>
+      key.startsWith(REPORT_PREFIX) ? undefined : value,
+    );
     if (basis === this.last?.basis) return this.last.forecast;
     const work = this.renew(forecaster, basis);
     if (forecaster.served.size * forecaster.names.length ** 2 <= MAX_AT_ONCE) Array.from(work);
@@ -54,12 +58,15 @@ export class ForecastWatch {
     } finally {
       this.isWorking = false;
     }
-    this.last = { basis, forecast: [...risksOf].map(([group, risks]) => ({ group, isSafe: risks.length === 0, risks })) };
+    this.last = {
+      basis,
+      forecast: [...risksOf].map(([group, risks]) => ({ group, isSafe: risks.length === 0, risks })),
+    };
   }
 
   private async inSlices<Result>(work: Work<Result>, pauseMs: number): Promise<Result> {
     const { clock } = this;
-    for (let untilMs = clock.nowMs() + SLICE_MS; ; ) {
+    for (let untilMs = clock.nowMs() + SLICE_MS; ;) {
       const next = work.next();
       if (next.done === true) return next.value;
       if (clock.nowMs() < untilMs) continue;

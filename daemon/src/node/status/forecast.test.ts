@@ -4,12 +4,16 @@ import { forecastsOf } from "../../testkit/forecasts.js";
 import { EMPTY_RECORD } from "@systole/core/ports";
 import { statusDocument } from "./status-document.js";
 
-const groupsOf = (...keys: string[]) => keys.map((key) => ({ key, home: "alpha", resources: [{ name: key, agent: "dummy" }] }));
+const groupsOf = (...keys: string[]) =>
+  keys.map((key) => ({ key, home: "alpha", resources: [{ name: key, agent: "dummy" }] }));
 const PAIR = { nodes: ["alpha", "bravo"], groups: groupsOf("web", "batch") };
 
 it("names the groups that no node would take over, as a problem only while there is a ban", () => {
   const wish = { kind: "ban", group: "batch", node: "bravo" } as const;
-  const status = { ...sampleStatus(), forecasts: forecastsOf({ ...PAIR, changes: [{ kind: "wish", wish }] }) };
+  const status = {
+    ...sampleStatus(),
+    forecasts: forecastsOf({ ...PAIR, changes: [{ kind: "wish", wish }] }),
+  };
   expect(statusDocument(status)).toMatchObject({
     alerts: [],
     forecast: [

@@ -20,9 +20,15 @@ export function withForecast<Status extends Pick<StatusDocument, "replication">>
   });
   const replication = status.replication?.map((one) => {
     const groups = [one.group, ...one.boundGroups];
-    const risk = risksIn(forecast).find(({ group, without }) => without === one.primary && groups.includes(group));
+    const risk = risksIn(forecast).find(
+      ({ group, without }) => without === one.primary && groups.includes(group),
+    );
     if (risk === undefined || !one.isFailoverSafe) return one;
-    return { ...one, isFailoverSafe: false, why: risk.group === one.group ? risk.why : `${risk.group}: ${risk.why}` };
+    return {
+      ...one,
+      isFailoverSafe: false,
+      why: risk.group === one.group ? risk.why : `${risk.group}: ${risk.why}`,
+    };
   });
   return { ...status, ...(replication && { replication }), forecast };
 }

@@ -273,14 +273,20 @@ export type Alert = v.InferOutput<typeof Alert>;
 
 export const Risk = v.object({
   without: described(v.string(), "the node or witness after whose loss no node would serve the group"),
-  cause: described(v.string(), "a fixed word: `placement`, `obstacle`, `failed`, `quorum`, `fencing` or `copies`"),
+  cause: described(
+    v.string(),
+    "a fixed word: `placement`, `obstacle`, `failed`, `quorum`, `fencing` or `copies`",
+  ),
   why: described(v.string(), "a sentence"),
   mayLose: optional(v.string(), "the commits that only that node may have"),
 });
 
 const Forecast = v.object({
   group: v.string(),
-  isSafe: described(v.boolean(), "true: it would be served, with every commit, if any one node or witness were lost now"),
+  isSafe: described(
+    v.boolean(),
+    "true: it would be served, with every commit, if any one node or witness were lost now",
+  ),
   risks: v.array(Risk),
 });
 
@@ -300,7 +306,10 @@ const Status = v.object({
     v.array(Replication),
     "the resources that replicate, such as databases; absent: none",
   ),
-  forecast: optional(v.array(Forecast), "for each group that is served; absent: the daemon cannot tell, as beside heartbeat"),
+  forecast: optional(
+    v.array(Forecast),
+    "for each group that is served; absent: the daemon cannot tell, as beside heartbeat",
+  ),
   unanswered: optional(
     v.array(
       v.object({

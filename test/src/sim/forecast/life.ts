@@ -2,14 +2,46 @@
 // such as an agent that would fail, and a trial follows. Dead nodes, modes, bans, obstacles, full disks and the state of the witness stay.
 import type { Loss } from "@systole/core/engine";
 import { errorText, type RecordChange } from "@systole/core/ports";
-import { befall, clusterOf, Complaints, endFaults, type Fault, lifeOfSeed, Random, randomSchedule, type Scene } from "@systole/sim";
+import {
+  befall,
+  clusterOf,
+  Complaints,
+  endFaults,
+  type Fault,
+  lifeOfSeed,
+  Random,
+  randomSchedule,
+  type Scene,
+} from "@systole/sim";
 import { DEAD_MS, JoinedCluster, MACHINES } from "../agreement/joined-cluster.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
-import { checkWitness, command, DEATHS, forecastOn, living, served, type Setting, wrongAmong } from "./trial.js";
+import {
+  checkWitness,
+  command,
+  DEATHS,
+  forecastOn,
+  living,
+  served,
+  type Setting,
+  wrongAmong,
+} from "./trial.js";
 
 /** By the last digit of the seed. `joined`: a cluster of `init` whose nodes join and are deleted. */
-const KINDS = ["watchdog", "init", "joined", "init", "placed", "init", "joined", "home", "init", "placed"] as const;
+const KINDS = [
+  "watchdog",
+  "init",
+  "joined",
+  "init",
+  "placed",
+  "init",
+  "joined",
+  "home",
+  "init",
+  "placed",
+] as const;
 const TRIALS = 5;
+/** More take long, and show nothing else. */
+const MAX_NODES = 5;
 /** Time for the operations of agents that hang, and for the next monitor. */
 const SETTLE_MS = 12_000;
 
@@ -25,9 +57,13 @@ export function forecastLife(seed: number) {
   } catch (error) {
     complaints.add("halt", cluster.nowMs, errorText(error));
   }
-  const views = living(life.setting).flatMap(({ name, engine }) =>
-    engine.view().groups.map(({ key, state, owner, why }) => `${name} sees ${key} ${state} on ${owner ?? "no node"}: ${why}`),
-  );
+  const views = living(life.setting).flatMap(({ name, engine }) => {
+    const { nodes, groups, agreement } = engine.view();
+    return [
+      `${name} sees ${nodes.map((one) => `${one.name} ${one.state}`).join(", ")}: ${JSON.stringify(agreement)}`,
+      ...groups.map(({ key, state, owner = "no node", why }) => `  ${key} ${state} on ${owner}: ${why}`),
+    ];
+  });
   return {
     nodes: life.scene.nodes.length,
     around: life.scene.around,
@@ -49,28 +85,50 @@ class ForecastLife {
   constructor(seed: number) {
     this.random = new Random(seed);
     const kind = KINDS[seed % KINDS.length];
-    const { heartbeats: _, ...scene } = lifeOfSeed(seed, AUTHENTICATOR, kind === "joined" ? "init" : kind === "home" ? undefined : kind).scene;
+    const { heartbeats: _, ...scene } = lifeOfSeed(
+      seed,
+      AUTHENTICATOR,
+      kind === "joined" ? "init" : kind === "home" ? undefined : kind,
+    ).scene;
     const obstacles = new Map<string, string>();
     if (kind === "joined") {
       const hasWitness = this.random.chance(0.5);
       const cluster = new JoinedCluster(hasWitness ? "witness" : "init", scene.nodes.length, seed);
-      this.scene = { ...scene, around: hasWitness ? "witness" : "majority", groups: cluster.plan.groups, deadMs: DEAD_MS };
-      this.setting = { cluster, witness: hasWitness ? cluster.witness : undefined, deadMs: DEAD_MS, obstacles };
+      this.scene = {
+        ...scene,
+        around: hasWitness ? "witness" : "majority",
+        groups: cluster.plan.groups,
+        deadMs: DEAD_MS,
+      };
+      this.setting = {
+        cluster,
+        witness: hasWitness ? cluster.witness : undefined,
+        deadMs: DEAD_MS,
+        obstacles,
+      };
     } else {
       // That further quorum does not tell the engine how it counts.
       const hasFurtherQuorum = scene.special?.includes("majority-too") === true;
-      this.scene = hasFurtherQuorum ? { ...scene, special: [] } : scene;
+      this.scene = {
+        ...scene,
+        nodes: scene.nodes.slice(0, MAX_NODES),
+        ...(hasFurtherQuorum && { special: [] }),
+      };
       this.setting = { ...clusterOf(this.scene, seed, AUTHENTICATOR), deadMs: scene.deadMs, obstacles };
-      for (const name of scene.nodes) this.setting.cluster.start(name);
+      for (const name of this.scene.nodes) this.setting.cluster.start(name);
       this.setting.cluster.run(2 * scene.deadMs);
     }
     this.story.push(`${kind}: ${JSON.stringify(this.scene)}`);
   }
 
   disturb(): void {
-    const { random, setting: { cluster, witness } } = this;
+    const {
+      random,
+      setting: { cluster, witness },
+    } = this;
     endFaults(cluster, random.chance(0.6) ? witness : undefined);
-    for (const node of this.members()) if (!cluster.node(node).alive && random.chance(0.8)) this.apply({ kind: "start", node });
+    for (const node of this.members())
+      if (!cluster.node(node).alive && random.chance(0.8)) this.apply({ kind: "start", node });
     const schedule = randomSchedule(random, { ...this.scene, nodes: this.members() });
     for (const { afterMs, fault } of schedule.slice(0, random.below(6))) {
       cluster.run(afterMs);
@@ -88,11 +146,19 @@ class ForecastLife {
     if ((silence !== undefined && setting.witness?.away === false) || living(setting).length === 0) return [];
     const asked = random.pick(living(setting));
     const [loss, before] = [this.lossFor(asked.name), served(setting)];
-    const forecast = forecastOn(asked, loss, silence).filter(({ group, servedBy }) => servedBy.length > 0 && before.includes(group));
+    const forecast = forecastOn(asked, loss, silence).filter(
+      ({ group, servedBy }) => servedBy.length > 0 && before.includes(group),
+    );
     if (forecast.length === 0) return [];
     this.note("question", { to: asked.name, loss, forecast });
+    // Without a quorum, a node that is cut off goes on, and may fence the others.
+    const deaths = DEATHS.filter((kind) => kind !== "isolate" || setting.cluster.plan.quorums.size > 0);
     if (loss.how === "lost")
-      this.apply(loss.name === "witness" ? { kind: "witness", does: "go" } : { kind: random.pick(DEATHS), node: loss.name });
+      this.apply(
+        loss.name === "witness"
+          ? { kind: "witness", does: "go" }
+          : { kind: random.pick(deaths), node: loss.name },
+      );
     else if (!command(setting, loss, asked.name)) return [];
     this.note(`${forecast.some(({ hindrance }) => hindrance) ? "alarm" : "safe"} if ${loss.how}`);
     return wrongAmong(forecast, setting, loss.how === "lost" ? loss.name : undefined);
@@ -105,12 +171,17 @@ class ForecastLife {
     endFaults(cluster, undefined);
     for (const node of living(setting)) {
       const resource = obstacles.get(node.name);
-      cluster.offer(node, { kind: "obstacles.changed", obstacles: resource === undefined ? [] : [[resource, "no link"]] });
+      cluster.offer(node, {
+        kind: "obstacles.changed",
+        obstacles: resource === undefined ? [] : [[resource, "no link"]],
+      });
     }
     if (this.random.chance(0.7)) checkWitness(setting);
     cluster.run(Math.max(SETTLE_MS, 4 * deadMs) + this.random.below(deadMs));
     // A forecast does not look ahead to the end of a ban.
-    return living(setting).every(({ engine }) => engine.view().record?.wishes.every(({ forMs }) => forMs === undefined));
+    return living(setting).every(({ engine }) =>
+      engine.view().record?.wishes.every(({ forMs }) => forMs === undefined),
+    );
   }
 
   private lossFor(asked: string): Loss {
@@ -131,7 +202,10 @@ class ForecastLife {
 
   /** What operators and machines do besides the faults of other lives. */
   private deeds(): readonly (() => void)[] {
-    const { random, setting: { cluster, obstacles } } = this;
+    const {
+      random,
+      setting: { cluster, obstacles },
+    } = this;
     const [node, other] = [random.pick(this.members()), random.pick(this.members())];
     const { key: group } = random.pick(this.scene.groups);
     const record = (change: RecordChange) => () => this.apply({ kind: "record", node, change });
@@ -161,7 +235,12 @@ class ForecastLife {
   private join(by: string): void {
     const { cluster } = this.setting;
     const node = MACHINES.find((name) => !cluster.nodes.has(name));
-    if (!(cluster instanceof JoinedCluster) || node === undefined || !living(this.setting).includes(cluster.node(by))) return;
+    if (
+      !(cluster instanceof JoinedCluster) ||
+      node === undefined ||
+      !living(this.setting).includes(cluster.node(by))
+    )
+      return;
     const change = cluster.memberChange(by, { join: { node, key: node } });
     if (cluster.answerTo(cluster.change(by, change)) !== "done") return;
     cluster.install(node, change.text);
@@ -172,7 +251,9 @@ class ForecastLife {
     const { cluster } = this.setting;
     if (!(cluster instanceof JoinedCluster)) return this.scene.nodes;
     const records = [...cluster.nodes.keys()].map((name) => cluster.record(name));
-    return [...cluster.nodes.keys()].filter((name) => records.every(({ deleted = {} }) => !(name in deleted)));
+    return [...cluster.nodes.keys()].filter((name) =>
+      records.every(({ deleted = {} }) => !(name in deleted)),
+    );
   }
 
   private apply(fault: Fault): void {

@@ -23,7 +23,9 @@ export function living({ cluster }: Stage): readonly SimNode[] {
 export function checkWitness({ cluster, witness, deadMs }: Omit<Setting, "obstacles">): string | undefined {
   if (witness === undefined) return undefined;
   const [silence] = living({ cluster, witness }).map((node) => {
-    witness.vote(node.name, {}, (answer) => cluster.offer(node, checkedWitness("witness", answer as Parameters<typeof checkedWitness>[1])));
+    witness.vote(node.name, {}, (answer) =>
+      cluster.offer(node, checkedWitness("witness", answer as Parameters<typeof checkedWitness>[1])),
+    );
     return witness.check(node.name);
   });
   cluster.run(witness.away ? deadMs + 100 : 100);
@@ -32,7 +34,8 @@ export function checkWitness({ cluster, witness, deadMs }: Omit<Setting, "obstac
 
 export function forecastOn(node: SimNode, loss: Loss, silence?: string): readonly GroupForecast[] {
   const work = node.engine.forecaster?.({ silence })?.after([loss]);
-  for (let next = work?.next(); next !== undefined; next = work?.next()) if (next.done === true) return next.value;
+  for (let next = work?.next(); next !== undefined; next = work?.next())
+    if (next.done === true) return next.value;
   return [];
 }
 
@@ -41,9 +44,15 @@ export function served(setting: Setting, except?: string): readonly string[] {
   const runs = ({ name: node, running, promoted, idle }: SimNode, { resources }: GroupSpec): boolean =>
     node !== except &&
     resources.every(
-      ({ name, canPromote }) => running.has(name) && !idle.has(name) && setting.obstacles.get(node) !== name && (canPromote !== true || promoted.has(name)),
+      ({ name, canPromote }) =>
+        running.has(name) &&
+        !idle.has(name) &&
+        setting.obstacles.get(node) !== name &&
+        (canPromote !== true || promoted.has(name)),
     );
-  return setting.cluster.plan.groups.flatMap((group) => (living(setting).some((node) => runs(node, group)) ? group.key : []));
+  return setting.cluster.plan.groups.flatMap((group) =>
+    living(setting).some((node) => runs(node, group)) ? group.key : [],
+  );
 }
 
 /** Gives the command for a loss on the node `by`. Returns false if it is refused. */
@@ -55,7 +64,8 @@ export function command({ cluster, deadMs }: Setting, loss: Loss, by: string): b
     return cluster.answers.get(id)?.ok === true;
   };
   const role = how === "ban-promotion" && ({ role: "promoted" } as const);
-  if ("group" in loss) return isDone({ kind: "wish", wish: { kind: "ban", group: loss.group, node, ...role } });
+  if ("group" in loss)
+    return isDone({ kind: "wish", wish: { kind: "ban", group: loss.group, node, ...role } });
   if (how === "standby" || how === "maintenance") return isDone({ kind: "mode", node, mode: how });
   cluster.stop(node);
   cluster.run(3 * deadMs);
@@ -64,9 +74,15 @@ export function command({ cluster, deadMs }: Setting, loss: Loss, by: string): b
 }
 
 /** Runs until the cluster has done what it can. Returns the forecasts that were wrong, as sentences. */
-export function wrongAmong(forecast: readonly GroupForecast[], setting: Setting, lost?: string): readonly string[] {
-  // Whether a start fails again is not known beforehand.
-  const certain = forecast.filter(({ hindrance }) => hindrance?.cause !== "failed");
+export function wrongAmong(
+  forecast: readonly GroupForecast[],
+  setting: Setting,
+  lost?: string,
+): readonly string[] {
+  // Whether a start fails again, or a fence that is under way succeeds, is not known beforehand.
+  const certain = forecast.filter(
+    ({ hindrance }) => hindrance?.cause !== "failed" && hindrance?.cause !== "fencing",
+  );
   const isAlarm = certain.some(({ hindrance }) => hindrance !== undefined);
   let wrong: readonly GroupForecast[] = [];
   for (let round = 0, good = 0; round < TAKEOVER_DEADTIMES && (isAlarm || good < 4); round += 1) {
@@ -76,6 +92,8 @@ export function wrongAmong(forecast: readonly GroupForecast[], setting: Setting,
     good = wrong.length === 0 ? good + 1 : 0;
   }
   return wrong.map(({ group, nodes, hindrance }) =>
-    hindrance === undefined ? `${group} was to be served by ${nodes.join(", ")}, and is not served` : `${group} is served despite the alarm "${hindrance.why}"`,
+    hindrance === undefined
+      ? `${group} was to be served by ${nodes.join(", ")}, and is not served`
+      : `${group} is served despite the alarm "${hindrance.why}"`,
   );
 }
