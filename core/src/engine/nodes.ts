@@ -1,6 +1,9 @@
 // Questions about the nodes, as membership shows them.
 import type { NodeView } from "../ports/index.js";
 
+/** In the goodbye of a node: the peers that may go on without a quorum. See ownership/giving-way.ts. */
+export const GIVES_WAY_FIELD = "systole-gives-way";
+
 export function isLive({ state }: Pick<NodeView, "state">): boolean {
   return state === "up" || state === "active";
 }

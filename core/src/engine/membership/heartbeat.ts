@@ -15,6 +15,7 @@ import {
   textField,
   textMessage,
 } from "../../ports/index.js";
+import { GIVES_WAY_FIELD } from "../nodes.js";
 import {
   heardOwnName,
   type IdentityContext,
@@ -286,7 +287,7 @@ class HeartbeatMembership implements MembershipMachine {
         return this.expelled(node.name);
       default:
         if (this.nodes.heard(type, node.name, message, now)) return;
-        if (type === "shutdone") this.saidGoodbye(node);
+        if (type === "shutdone") return this.saidGoodbye(node, message);
         return this.outbox.emit({ kind: "message.delivered", from: node.name, message });
     }
   }
@@ -324,9 +325,14 @@ class HeartbeatMembership implements MembershipMachine {
   }
 
   // A Systole node that says goodbye is dead at once. A node with heartbeat counts as alive until it falls silent.
-  private saidGoodbye(node: NodeRecord): void {
+  private saidGoodbye(node: NodeRecord, message: Message): void {
+    const delivered = { kind: "message.delivered", from: node.name, message } as const;
+    // The policy must know of that promise when it finds itself alone.
+    const givesWay = textField(message, GIVES_WAY_FIELD) !== undefined;
+    if (givesWay) this.outbox.emit(delivered);
     node.released = true;
     if (node.dialect === "systole") this.change(node, "dead", "stopped");
+    if (!givesWay) this.outbox.emit(delivered);
   }
 
   private judging(): JudgingContext {

@@ -2,12 +2,10 @@
 // that left might start again behind a partition and get the quorum. So the leaving node promises to start no group before it hears the other one
 // again; it saves the promise and publishes it, and the remaining node continues without a quorum.
 import { type Message, type PolicyInit, textField, textMessage } from "../../ports/index.js";
-import { isLive } from "../nodes.js";
+import { GIVES_WAY_FIELD, isLive } from "../nodes.js";
 import type { NodeReport } from "./claim-report.js";
 import type { GroupClaim } from "./group-claim.js";
 import { isAlone, type Peer } from "./world.js";
-
-const GIVES_WAY_FIELD = "systole-gives-way";
 
 export class GivingWay {
   /** Nodes to which this node has given way and which it has not heard since. */

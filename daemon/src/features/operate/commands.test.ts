@@ -73,8 +73,7 @@ describe("requests that last until an operator ends them", () => {
     ],
     ["node attribute master disk", record({ kind: "attribute", node: "master", name: "disk" })],
   ])("%s", async (line, request) => {
-    const err = expect.stringMatching(line.startsWith("node standby") ? /^warning: / : /^$/);
-    expect(await said(line)).toEqual({ exitCode: 0, out: "done\n", err });
+    expect(await said(line)).toEqual({ exitCode: 0, out: "done\n", err: "" });
     expect(daemon.cluster.requests).toEqual([request]);
   });
 

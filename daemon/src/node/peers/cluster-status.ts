@@ -159,7 +159,7 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
     ({ group }) => group,
   );
   const forecast = status.forecast?.map(({ group, risks: own }) => {
-    const all = [...own, ...(told.get(group) ?? []).map(({ group: _, ...risk }) => risk)];
+    const all = [...own, ...(told.get(group) ?? []).map(({ group: _group, ...risk }) => risk)];
     const risks = [...groupBy(all, ({ without }) => without).values()].map(([first]) => first);
     return { group, isSafe: risks.length === 0, risks };
   });

@@ -83,9 +83,9 @@ export function wrongAmong(
   const certain = forecast.filter(
     ({ hindrance }) => hindrance?.cause !== "failed" && hindrance?.cause !== "fencing",
   );
-  const isAlarm = certain.some(({ hindrance }) => hindrance !== undefined);
+  const enough = certain.some(({ hindrance }) => hindrance !== undefined) ? TAKEOVER_DEADTIMES : 4;
   let wrong: readonly GroupForecast[] = [];
-  for (let round = 0, good = 0; round < TAKEOVER_DEADTIMES && (isAlarm || good < 4); round += 1) {
+  for (let round = 0, good = 0; round < TAKEOVER_DEADTIMES && good < enough; round += 1) {
     setting.cluster.run(setting.deadMs);
     const now = served(setting, lost);
     wrong = certain.filter(({ group, nodes }) => now.includes(group) !== nodes.length > 0);

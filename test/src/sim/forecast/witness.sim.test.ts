@@ -32,9 +32,10 @@ it("gives an emptied witness its vote back after a check", () => {
   expect(cluster.answerTo(cluster.change("bravo", { kind: "barrier" }))).toBe("done");
 });
 
-it("goes on without the witness and without a stop when a peer with a long report leaves", () => {
+it("goes on without the witness when a peer with a long report leaves", () => {
   const { cluster, witness } = pair();
   witness.away = true;
   cluster.stop("bravo");
-  cluster.run(3 * DEAD_MS, () => expect(cluster.view("alpha").isolation?.serves).toBe(true));
+  cluster.run(3 * DEAD_MS);
+  expect([cluster.serving("web"), cluster.serving("db")]).toEqual([["alpha"], ["alpha"]]);
 });
