@@ -144,7 +144,9 @@ class ForecastLife {
     const silence = checkWitness(setting);
     // A witness that grants nothing yet is a reason for an alarm that ends by itself.
     if ((silence !== undefined && setting.witness?.away === false) || living(setting).length === 0) return [];
-    const asked = random.pick(living(setting));
+    const anyNode = random.pick(living(setting));
+    // Only a node itself knows that it waits for a fence. `systole status` adds that risk from its peers.
+    const asked = living(setting).find(({ engine }) => engine.view().fencing !== undefined) ?? anyNode;
     const [loss, before] = [this.lossFor(asked.name), served(setting)];
     const forecast = forecastOn(asked, loss, silence).filter(
       ({ group, servedBy }) => servedBy.length > 0 && before.includes(group),
@@ -169,6 +171,8 @@ class ForecastLife {
     const { setting } = this;
     const { cluster, obstacles, deadMs } = setting;
     endFaults(cluster, undefined);
+    // A daemon may be about to be replaced.
+    cluster.run(1);
     for (const node of living(setting)) {
       const resource = obstacles.get(node.name);
       cluster.offer(node, {

@@ -69,6 +69,7 @@ export function command({ cluster, deadMs }: Setting, loss: Loss, by: string): b
   if (how === "standby" || how === "maintenance") return isDone({ kind: "mode", node, mode: how });
   cluster.stop(node);
   cluster.run(3 * deadMs);
+  cluster.until(() => !cluster.node(node).alive, 180_000, `${node} has stopped`);
   if (how !== "deleted" || !(cluster instanceof JoinedCluster)) return true;
   return isDone(cluster.memberChange(by, { delete: [node], force: true }));
 }
