@@ -90,6 +90,8 @@ function outlookOf(group: string, instances: readonly PlacedInstance[], situatio
   if (next !== undefined) return failedOn(next);
   const unheard = situation.state.nodes.find(({ standing }) => standing === "unreachable");
   if (unheard !== undefined) return unserved("obstacle", `${unheard.name} ${STANDINGS.unreachable}`);
+  const held = instances.find(({ node = "" }) => situation.standingOf(node) === "maintenance");
+  if (held !== undefined) return unserved("placement", `${held.node} ${STANDINGS.maintenance}`);
   const [first] = instances;
   return unserved("placement", first?.whyNotPromoted ?? first?.why ?? "no node can run it");
 }

@@ -37,8 +37,8 @@ async function warningsOf(line: string, status: ClusterStatus): Promise<string> 
 
 it.each([
   ["stop", "master b c", "nothing", /^$/],
-  ["stop", "master b c", "majority", /afterwards .* if b failed: c would have no quorum/],
-  ["stop", "master b", "nothing", /afterwards no node would serve web if b failed/],
+  ["stop", "master b c", "majority", /afterwards .* without b: c would have no quorum/],
+  ["stop", "master b", "nothing", /afterwards no node would serve web without b/],
   [
     "stop",
     "master b",
@@ -46,12 +46,12 @@ it.each([
     /no other node can serve web: b would have no quorum; `systole node standby`/,
   ],
   ["node standby", "master b c", "majority", /^$/],
-["node standby", "master b", "nothing", /afterwards no node would serve web if b failed/],
-  ["node standby B", "master b resting", "nothing", /afterwards no node would serve web if master failed/],
+  ["node standby", "master b", "nothing", /afterwards no node would serve web without b/],
+  ["node standby B", "master b resting", "nothing", /afterwards no node would serve web without master/],
   ["node standby", "master resting", "nothing", /no other node can serve web: .*resting is in standby/],
   ["node standby resting", "master resting", "nothing", /^$/],
-  ["node maintenance b", "master b", "nothing", /if master failed: .*b is in maintenance/],
-  ["ban nginx b", "master b", "nothing", /if master failed: .*banned it from b/],
+  ["node maintenance b", "master b", "nothing", /without master: .*b is in maintenance/],
+  ["ban nginx b", "master b", "nothing", /without master: .*banned it from b/],
 ] as const)(
   "%s among %s with %s warns, and goes on without a terminal",
   async (line, names, around, warning) => {
@@ -75,17 +75,17 @@ const NONE: Scene = { copies: { bravo: COPYING, charlie: COPYING } };
 
 it.each<[string, Scene, RegExp]>([
   ["stop", {}, /^$/],
-  ["stop", ONE, /afterwards no node would serve db, web if bravo failed/],
+  ["stop", ONE, /afterwards no node would serve db, web without bravo/],
   ["stop", NONE, /without alpha no other node can serve db, web/],
-  ["stop", { obstructed: ["bravo"] }, /^warning: afterwards .* web if charlie failed: bravo cannot serve it/],
+  ["stop", { obstructed: ["bravo"] }, /^warning: afterwards .* web without charlie: bravo cannot serve it/],
   [
     "stop",
     { obstructed: ["bravo", "charlie"] },
     /no other node can serve web: bravo cannot serve it: no link/,
   ],
-  ["node standby bravo", ONE, /afterwards no node would serve db, web if alpha failed/],
+  ["node standby bravo", ONE, /afterwards no node would serve db, web without alpha/],
   ["node standby charlie", ONE, /^$/],
-  ["ban db bravo", ONE, /afterwards no node would serve db, web if alpha failed/],
+  ["ban db bravo", ONE, /afterwards no node would serve db, web without alpha/],
   ["node delete alpha --force", NONE, /the other copies of db may lack the last writes of alpha/],
 ])("says what %s costs a database with %j", async (line, scene, warning) => {
   expect(await warningsOf(line, replicatedStatus(scene))).toMatch(warning);

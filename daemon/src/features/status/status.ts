@@ -377,7 +377,7 @@ function forecastLines({ forecast = [], alerts = [] }: StatusDocument, room: Roo
   const risks = riskSentences(risksIn(forecast)).map(({ text }) => text);
   const safe = forecast.flatMap(({ group, isSafe }) => (isSafe ? group : []));
   const texts = [
-    ...(safe.length === 0 ? [] : [`${namesText(safe)} would still be served if any one node failed`]),
+    ...(safe.length === 0 ? [] : [`${namesText(safe)} would still be served without any one node`]),
     ...risks.filter((text) => !alerts.some((alert) => alert.text === text)),
   ];
   return texts.length === 0

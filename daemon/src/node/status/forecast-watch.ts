@@ -5,7 +5,7 @@ import type { Clock } from "@systole/core/ports";
 import type { Forecast, Risk } from "./forecast.js";
 
 /** @limit Commands: Groups times the square of the nodes, up to which a status waits for its forecast. The status shows the last one, which may be some seconds old. */
-const MAX_AT_ONCE = 1000;
+const MAX_AT_ONCE = 300;
 const SLICE_MS = 4;
 /** The pause after each slice, which leaves the processor to a failover. */
 const PAUSE_MS = 16;

@@ -23,7 +23,7 @@ it("names the groups that no node would take over, as a problem only while there
   });
   const policy = { ...status.policy, coordinator: "master", record: { ...EMPTY_RECORD, wishes: [wish] } };
   expect(statusDocument({ ...status, policy }).alerts).toMatchObject([
-    { name: "no-spare", text: expect.stringContaining("no node would serve batch if alpha failed") },
+    { name: "no-spare", text: expect.stringContaining("no node would serve batch without alpha") },
   ]);
 });
 

@@ -42,7 +42,7 @@ export function riskSentences(risks: readonly GroupRisk[]): readonly { groups: s
   return [...groupBy(risks, ({ without, why }) => `${without} ${why}`).values()].map((alike) => {
     const [{ without, why }] = alike;
     const groups = alike.map(({ group }) => group);
-    return { groups, text: `no node would serve ${namesText(groups)} if ${without} failed: ${why}` };
+    return { groups, text: `no node would serve ${namesText(groups)} without ${without}: ${why}` };
   });
 }
 

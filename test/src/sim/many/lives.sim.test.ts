@@ -7,7 +7,7 @@ import { compareLives } from "./recorded-lives.js";
 const LIVES = [
   { kind: "init", seeds: [2], found: [489, 621] },
   { kind: "agreement", seeds: [1], found: [] },
-  { kind: "forecast", seeds: [43], found: [16] },
+  { kind: "forecast", seeds: [43, 46], found: [] },
   { kind: "placed", seeds: [1], found: [] },
   { kind: undefined, seeds: [1, 2], found: [] },
 ] as const;
