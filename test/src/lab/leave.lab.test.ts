@@ -46,7 +46,7 @@ describeInLab("machines that leave their cluster", () => {
     await together("alpha", "bravo");
     expect(await leave("bravo")).toMatchObject(refusal("not heard (charlie)"));
     await lab.systole("alpha", "node", "standby", "bravo");
-    expect(await leave("alpha")).toMatchObject(refusal("no other node can take web"));
+    expect(await leave("alpha")).toMatchObject(refusal("no other node can serve web"));
     await lab.systole("alpha", "node", "online", "bravo");
     await lab.systole("alpha", "maintenance", "on");
     expect(await leave("alpha")).toMatchObject(refusal("maintenance"));
