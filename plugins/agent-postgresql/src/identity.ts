@@ -3,14 +3,13 @@
 // Every base backup and every rewind leaves a `backup_label` with its own position and time, which the first start renames to `backup_label.old`. The
 // id of a copy is a digest of that label, so a restored backup is another copy, whichever tool has made it.
 import { createHash } from "node:crypto";
-import { endianness } from "node:os";
 import { join } from "node:path";
 import { ifMissing } from "./account.js";
 import type { Installation, Paths } from "./installation.js";
 
 /** In the label of the agent's own base backups, which are incomplete until they have the file with their id. */
 export const OWN_LABEL = "copy for a standby of Systole";
-/** The control file begins with the system identifier. The state at this offset is 1 after the clean shutdown of a primary. */
+/** The control file begins with the system identifier. The state at this offset is 1, in either byte order, after the clean shutdown of a primary. */
 const STATE_OFFSET = 16;
 
 const controlFile = ({ data }: Paths): string => join(data, "global/pg_control");
@@ -85,8 +84,7 @@ async function isBeingChanged(here: Installation, control: Buffer): Promise<bool
   const [marked, written] = await Promise.all(
     [incompleteMark, controlFile].map((path) => account.stat(path(paths))),
   );
-  const isShutDown =
-    control.length > STATE_OFFSET && control[`readUInt32${endianness()}`](STATE_OFFSET) === 1;
+  const isShutDown = ["01000000", "00000001"].includes(control.toString("hex", STATE_OFFSET));
   return !isShutDown || (written?.mtimeMs ?? 0) <= (marked?.mtimeMs ?? 0);
 }
 

@@ -1,9 +1,8 @@
 // Tells from one observation to the next whether a server gets on with its log. It makes no commit of its own, which would keep an idle database
 // writing and archiving. While the log stands still, it tries the disks instead.
 import { join } from "node:path";
-import type { CopyState } from "@systole/sdk";
+import { type CopyState, errnoOf } from "@systole/sdk";
 import { processAt } from "@systole/sdk/node";
-import { FileError } from "./account-process.js";
 import type { Installation } from "./installation.js";
 import type { ServerState } from "./server-state.js";
 
@@ -56,8 +55,8 @@ export class Progress {
     this.diskProblem ??= `the disk of ${paths.data} does not answer`;
     const touch = async (path: string): Promise<void> => {
       await account.touch(path).catch((error: unknown) => {
-        if (error instanceof FileError && ["EIO", "EROFS"].includes(error.code))
-          failure = `the disk of ${path} cannot be written (${error.code})`;
+        const code = errnoOf(error);
+        if (code === "EIO" || code === "EROFS") failure = `the disk of ${path} cannot be written (${code})`;
       });
       unanswered.delete(path);
       const [other] = unanswered;

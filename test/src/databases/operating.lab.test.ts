@@ -63,7 +63,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await systole("node", "standby", "charlie");
     await native.whole(TWO);
     expect((await native.lab.run("alpha", "node", "standby", standby())).stderr).toContain(
-      "db then has no standby",
+      "afterwards no node would serve db",
     );
     expect((await result("node", "standby", primary().name)).reason).toContain("no standby can take db over");
     for (const name of THREE) await systole("node", "online", name);

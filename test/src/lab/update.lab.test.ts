@@ -118,7 +118,7 @@ describeInLab("an update of three nodes with placement", () => {
     expect(await update("alpha", "--local", "--", "upgrade")).toMatchObject({
       code: 1,
       state: "refused",
-      problem: expect.stringMatching(/web without alpha/),
+      problem: expect.stringMatching(/without alpha no other node can serve web/),
     });
     for (const name of THREE) await lab.run(name, "node", "online");
   });

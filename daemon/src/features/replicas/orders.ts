@@ -6,6 +6,7 @@ import { newAuthor } from "../../node/control/author.js";
 import { checked } from "../../node/control/call-answers.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { type OperateOptions, printResult, type Result } from "../../node/control/operate.js";
+import { askCosts, warnOf } from "../../node/peers/ask-forecast.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import { PeerAnswer } from "../../node/peers/routed-operations.js";
 import { copyText } from "../../node/status/replication.js";
@@ -50,10 +51,12 @@ export function recopy(
   options: OrderOptions,
   terminal: Terminal,
 ): Promise<number> {
-  const work = async (target: Target): Promise<Result> => {
+  const work = async (target: Target, { node: self }: StatusDocument): Promise<Result> => {
     const refusal = whyNotCopied(target);
     if (refusal !== undefined) return unchanged(refusal);
     const [{ group, primary }, { copy }] = [target.replication, target];
+    // Until it is complete, the new copy is as useless as a banned one.
+    warnOf(await askCosts(options.runDir, self, [{ how: "ban", name: copy.node, group }]), terminal.err);
     if (options.yes !== true && canAsk(options)) {
       const question = `${copyText(group, copy)}. Replace its data with that of ${primary}?`;
       if (!(await agrees(sanitize(question)))) return unchanged("you have not agreed");

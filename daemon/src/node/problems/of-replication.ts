@@ -24,7 +24,7 @@ export const REPLICATION_PROBLEMS = {
   "failover-unsafe": {
     text: "no standby would take over {group} if {primary} failed now: {why}",
     matters: "if the primary's machine fails, nothing can be written until it is back",
-    advice: "bring a standby back, or wait until it has caught up",
+    advice: "remove that cause; a standby that is catching up needs only time",
     meaning: "An update waits by itself until a failover is as safe as before.",
     ofCluster: true,
     permitsUpdate: true,
