@@ -45,14 +45,15 @@ const MAX_NODES = 5;
 /** Time for the operations of agents that hang, and for the next monitor. */
 const SETTLE_MS = 12_000;
 
-export function forecastLife(seed: number) {
+/** `asksAnyNode`: also one that does not know of a fence for which another waits. */
+export function forecastLife(seed: number, asksAnyNode = false) {
   const life = new ForecastLife(seed);
   const { cluster } = life.setting;
   const complaints = new Complaints();
   try {
     for (let trial = 0; trial < TRIALS && complaints.list().length === 0; trial += 1) {
       life.disturb();
-      for (const what of life.trial()) complaints.add("forecast", cluster.nowMs, what);
+      for (const what of life.trial(asksAnyNode)) complaints.add("forecast", cluster.nowMs, what);
     }
   } catch (error) {
     complaints.add("halt", cluster.nowMs, errorText(error));
@@ -138,7 +139,7 @@ class ForecastLife {
   }
 
   /** Returns what the forecast got wrong. */
-  trial(): readonly string[] {
+  trial(asksAnyNode: boolean): readonly string[] {
     const { random, setting } = this;
     if (!this.settle()) return [];
     const silence = checkWitness(setting);
@@ -146,7 +147,8 @@ class ForecastLife {
     if ((silence !== undefined && setting.witness?.away === false) || living(setting).length === 0) return [];
     const anyNode = random.pick(living(setting));
     // Only a node itself knows that it waits for a fence. `systole status` adds that risk from its peers.
-    const asked = living(setting).find(({ engine }) => engine.view().fencing !== undefined) ?? anyNode;
+    const asked =
+      living(setting).find(({ engine }) => !asksAnyNode && engine.view().fencing !== undefined) ?? anyNode;
     const [loss, before] = [this.lossFor(asked.name), served(setting)];
     const forecast = forecastOn(asked, loss, silence).filter(
       ({ group, servedBy }) => servedBy.length > 0 && before.includes(group),
