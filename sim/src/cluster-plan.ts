@@ -30,7 +30,7 @@ import { lengthenReports } from "./long-reports.js";
 
 /** The engine of a node: Systole's own, or a modelled heartbeat. */
 export type NodeEngine = Pick<Engine, "step" | "deadline" | "view"> &
-  Partial<Pick<Engine, "snapshot" | "resume" | "preview" | "plan" | "forecaster" | "continuation">>;
+  Partial<Pick<Engine, "snapshot" | "resume" | "preview" | "plan" | "picture" | "continuation">>;
 
 /** The values with which a daemon starts. */
 export interface NodeLife {

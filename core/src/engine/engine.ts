@@ -28,7 +28,7 @@ import {
   textField,
   textMessage,
 } from "../ports/index.js";
-import type { Forecaster, HostFacts } from "./forecast/forecast.js";
+import type { HostFacts, Picture } from "./forecast/forecast.js";
 import { type ConditionTimings, SelfCondition } from "./self-condition.js";
 import { Download } from "./transfer/download.js";
 import { marked } from "./transfer/older-nodes.js";
@@ -37,7 +37,7 @@ import { readState, stateIn, StateMismatch, writeState } from "./whole-state.js"
 
 /** Only the policies of the engine make forecasts. */
 interface ForecastingPolicy extends PolicyMachine {
-  forecaster?(host: HostFacts, nodes: readonly NodeView[]): Forecaster | undefined;
+  picture?(host: HostFacts, nodes: readonly NodeView[]): Picture | undefined;
 }
 
 export type EngineInput =
@@ -131,7 +131,7 @@ export interface Engine {
   /** As `PolicyMachine.plan`. */
   plan(request: OperatorRequest): RequestPlan | undefined;
   /** Takes a picture of the cluster, from which losses can be forecast. Absent or undefined: the policy cannot tell. */
-  forecaster?(host: HostFacts): Forecaster | undefined;
+  picture?(host: HostFacts): Picture | undefined;
   /** The complete state as versioned JSON. */
   snapshot(): unknown;
   /**
@@ -301,9 +301,9 @@ class ComposedEngine implements Engine {
     return this.init.policy.plan?.(request, this.nodes());
   }
 
-  forecaster(host: HostFacts): Forecaster | undefined {
+  picture(host: HostFacts): Picture | undefined {
     const policy: ForecastingPolicy = this.init.policy;
-    return policy.forecaster?.(host, this.nodes());
+    return policy.picture?.(host, this.nodes());
   }
 
   snapshot(): unknown {

@@ -11,7 +11,7 @@ export {
 export { arbiterPolicy } from "./arbiter/arbiter.js";
 export { calledWitness, checkedWitness } from "./consensus/witnesses.js";
 export { DEFAULT_RULES as DEFAULT_FENCING_RULES } from "./fencing/fence-case.js";
-export type { Forecaster, GroupForecast } from "./forecast/forecast.js";
+export { Forecaster, type GroupForecast } from "./forecast/forecast.js";
 export type { Loss } from "./forecast/outlook.js";
 export { LIMITS, PLACEMENT_LIMITS } from "./limits.js";
 export { RECOVERY_DEFAULTS } from "./runner/member.js";

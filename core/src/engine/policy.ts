@@ -26,7 +26,7 @@ import { BlindFences } from "./fencing/blind-fences.js";
 import { FencingCases } from "./fencing/fencing.js";
 import { livingOf } from "./fencing/race.js";
 import { type LeftWatchdog, WatchdogFencing } from "./fencing/watchdog-fencing.js";
-import { Forecaster, type HostFacts } from "./forecast/forecast.js";
+import type { HostFacts, Picture } from "./forecast/forecast.js";
 import { HomeStrategy } from "./home/home-strategy.js";
 import { IsolationWatch } from "./isolation/isolation.js";
 import { isLive, peersIn } from "./nodes.js";
@@ -259,7 +259,7 @@ class Policy implements PolicyMachine {
   }
 
   /** Undefined beside heartbeat, which reports too little. */
-  forecaster(host: HostFacts, nodes: readonly NodeView[]): Forecaster | undefined {
+  picture(host: HostFacts, nodes: readonly NodeView[]): Picture | undefined {
     if (this.r1 !== undefined) return undefined;
     const { init, isolation, ownership, watchdog } = this;
     const world = ownership.world(nodes, this.nowMs);
@@ -282,7 +282,7 @@ class Policy implements PolicyMachine {
       unfenced: [...world.mustBeFenced, ...world.rivals],
       fenceFailures,
     });
-    return new Forecaster(picture, this.viewOfGroups(nodes).groups, host.copies);
+    return { ...picture, views: this.viewOfGroups(nodes).groups };
   }
 
   violations(): readonly string[] {

@@ -1,4 +1,5 @@
 // Forecasts by a real engine, for tests whose status is made by hand.
+import { Forecaster } from "@systole/core/engine";
 import { NodeClock } from "@systole/core/node";
 import type { RecordChange } from "@systole/core/ports";
 import { clusterOf, type NodeEngine, type Scene } from "@systole/sim";
@@ -9,7 +10,7 @@ interface Wanted extends Pick<Scene, "nodes" | "groups">, Partial<Pick<Scene, "p
   readonly changes?: readonly RecordChange[];
   /** The nodes that cannot serve the last group. */
   readonly obstructed?: readonly string[];
-  readonly copies?: Parameters<NonNullable<NodeEngine["forecaster"]>>[0]["copies"];
+  readonly copies?: ConstructorParameters<typeof Forecaster>[1];
 }
 
 /** Those of the first node. Its cluster is simulated at the first question. */
@@ -17,8 +18,10 @@ export function forecastsOf({ copies, ...wanted }: Wanted): ForecastWatch {
   let engine: NodeEngine | undefined;
   return new ForecastWatch(
     {
-      forecaster: (fenceFailures) =>
-        (engine ??= engineOf(wanted)).forecaster?.({ fenceFailures, ...(copies && { copies }) }),
+      forecaster: (fenceFailures) => {
+        const picture = (engine ??= engineOf(wanted)).picture?.({ fenceFailures });
+        return picture && new Forecaster(picture, copies);
+      },
     },
     new NodeClock(),
   );

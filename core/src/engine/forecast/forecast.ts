@@ -18,8 +18,6 @@ export interface HostFacts {
   readonly silence?: string | undefined;
   /** By node: why the last test of its fence devices has failed. */
   readonly fenceFailures?: ReadonlyMap<string, string>;
-  /** As `ReplicaDesk.forecast`. */
-  readonly copies?: (resource: string, loss: CopyLoss) => CopyForecast | undefined;
 }
 
 /** The cluster at one moment, as one node sees it. */
@@ -28,6 +26,7 @@ export interface Picture {
   readonly rules: PlacementRules;
   readonly record: ClusterRecord;
   readonly placer: Placer;
+  readonly views: readonly GroupView[];
 }
 
 export interface GroupForecast extends Omit<Outlook, "needs"> {
@@ -46,10 +45,10 @@ export class Forecaster {
 
   constructor(
     private readonly picture: Picture,
-    views: readonly GroupView[],
-    private readonly copies: HostFacts["copies"],
+    /** As `ReplicaDesk.forecast`. */
+    private readonly copies?: (resource: string, loss: CopyLoss) => CopyForecast | undefined,
   ) {
-    const { side, rules } = picture;
+    const { side, rules, views } = picture;
     const viewsOf = indexOf(views.filter(serves), ({ key, copyOf = key }) => [copyOf]);
     this.names = [...side.present.toSorted(), ...(side.voting?.witnesses ?? [])];
     this.served = new Map(

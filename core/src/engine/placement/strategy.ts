@@ -149,7 +149,11 @@ export abstract class PlacementStrategy implements RecordFacts {
   }
 
   /** Adds the facts of placement and of the record to those of the `side`. */
-  picture(groups: Owned["groups"], world: World, side: Omit<Picture["side"], "present" | "roll">): Picture {
+  picture(
+    groups: Owned["groups"],
+    world: World,
+    side: Omit<Picture["side"], "present" | "roll">,
+  ): Omit<Picture, "views"> {
     const [present, roll] = [[world.self, ...reachedAmong(world.peers)], this.keeper.roll()];
     return {
       side: { ...side, present, roll },

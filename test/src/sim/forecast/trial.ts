@@ -1,5 +1,5 @@
 // One trial of a forecast: a node is asked, the loss happens, and the machines show which groups are served.
-import { checkedWitness, type GroupForecast, type Loss } from "@systole/core/engine";
+import { checkedWitness, Forecaster, type GroupForecast, type Loss } from "@systole/core/engine";
 import type { GroupSpec, RecordChange } from "@systole/core/ports";
 import type { SimNode, Stage } from "@systole/sim";
 import { JoinedCluster } from "../agreement/joined-cluster.js";
@@ -33,7 +33,8 @@ export function checkWitness({ cluster, witness, deadMs }: Omit<Setting, "obstac
 }
 
 export function forecastOn(node: SimNode, loss: Loss, silence?: string): readonly GroupForecast[] {
-  const work = node.engine.forecaster?.({ silence })?.after([loss]);
+  const picture = node.engine.picture?.({ silence });
+  const work = picture && new Forecaster(picture).after([loss]);
   for (let next = work?.next(); next !== undefined; next = work?.next())
     if (next.done === true) return next.value;
   return [];
