@@ -14,7 +14,7 @@ export {
   RECOVERY_DEFAULTS,
   savedNodes,
   type ClusterView,
-  type Forecaster,
+  Forecaster,
   type GroupForecast,
   type Loss,
   type RulesPath,

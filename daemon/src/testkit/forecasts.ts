@@ -1,5 +1,5 @@
 // Forecasts by a real engine, for tests whose status is made by hand.
-import { Forecaster } from "@systole/core/engine";
+import { Forecaster } from "@systole/core";
 import { NodeClock } from "@systole/core/node";
 import type { RecordChange } from "@systole/core/ports";
 import { clusterOf, type NodeEngine, type Scene } from "@systole/sim";
