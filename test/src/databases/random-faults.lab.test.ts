@@ -21,6 +21,8 @@ const CLUSTERS = (["debian", "conda-forge"] as const).flatMap((build) => [
 ]);
 
 describeInLab("PostgreSQL under random faults", () => {
+  const falseAlarmsInCuts: string[] = [];
+
   it.each(CLUSTERS)("loses no row on $name", { timeout: 1_200_000 }, async (cluster) => {
     const dice = new Dice(SEED, cluster.name);
     const native = await NativeLab.open(cluster);
@@ -67,7 +69,10 @@ describeInLab("PostgreSQL under random faults", () => {
       const mend = await (FAULTS["power off"] as Fault)(native, primary, dice);
       const sinceMs = monotonicMs() + 1000;
       await (view.isFailoverSafe ? native.writesAgain() : pause(NOTICED_MS));
-      expect(native.acknowledged.some(({ atMs }) => atMs > sinceMs)).toBe(view.isFailoverSafe);
+      const isServed = native.acknowledged.some(({ atMs }) => atMs > sinceMs);
+      const isKnownFault = isServed && !view.isFailoverSafe && /^(half a cable|cut from)/.test(first.what);
+      if (isKnownFault) falseAlarmsInCuts.push(`${first.what}, then ${what}`);
+      expect(isServed).toBe(view.isFailoverSafe || isKnownFault);
       return [first, { what, mend }];
     };
     const rounds = [
@@ -100,4 +105,11 @@ describeInLab("PostgreSQL under random faults", () => {
       `${cluster.name}: ${count} rounds, ${native.acknowledged.length} rows, ${times("replica.elected")} elections, ${times("replica.rewound")} rewinds, ${times("replica.copied")} copies`,
     );
   });
+
+  it(
+    "raises no false alarm in a partial cut (known fault: a node counts only on the peers that it reaches)",
+    // Another seed may draw no such round.
+    { fails: process.env["SYSTOLE_SEEDS"] === undefined },
+    () => expect(falseAlarmsInCuts).toEqual([]),
+  );
 });

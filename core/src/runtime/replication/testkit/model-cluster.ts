@@ -55,6 +55,8 @@ export class ModelCluster {
   readonly complaints: string[] = [];
   readonly events: string[] = [];
   private record: VersionedValue = { value: undefined, version: 0 };
+  /** Daemons whose last messages no longer arrive, as when a node is declared dead before its fence. */
+  protected readonly silenced = new Set<Daemon | undefined>();
   private era = 1;
   private entries = 0;
   /** By link: messages do not overtake each other. */
@@ -224,14 +226,14 @@ export class ModelCluster {
   }
 
   private tell(from: ModelNode, to: ModelNode): void {
-    const [link, { daemon }] = [`${from.name} ${to.name}`, to];
+    const [link, { daemon }, sender] = [`${from.name} ${to.name}`, to, from.daemon];
     const said = this.cuts.daemons.has(link) ? undefined : from.daemon?.attributes[from.name];
     // A node may keep an outdated report for a long time.
     if (daemon === undefined || (said === undefined && this.time.chance(0.7))) return;
     const atMs = Math.max(this.time.nowMs() + this.delayMs(), this.arrivals.get(link) ?? 0);
     this.arrivals.set(link, atMs);
     this.time.wakeAt(atMs, () => {
-      if (said === undefined) delete daemon.attributes[from.name];
+      if (said === undefined || this.silenced.has(sender)) delete daemon.attributes[from.name];
       else daemon.attributes[from.name] = said;
       daemon.replicas.look();
     });

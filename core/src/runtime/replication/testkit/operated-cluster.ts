@@ -33,6 +33,7 @@ export class OperatedCluster extends ModelCluster {
   }
 
   powerOff(node: ModelNode): void {
+    if (this.hasFencing) this.silenced.add(node.daemon);
     this.killDaemon(node);
     node.server.crash();
     for (const other of this.hasFencing ? this.nodes : []) {
