@@ -23,6 +23,11 @@ export function sealable(facts: Pick<Facts, "peers">): readonly HeardPeer[] {
   return heardPeers(facts).filter((peer) => whyNotSealed(peer) === undefined);
 }
 
+/** The peers that would seal themselves, and are not about to stop. */
+export function stayingPeers(facts: Pick<Facts, "peers">): readonly HeardPeer[] {
+  return sealable(facts).filter(({ report }) => !report.isLeaving);
+}
+
 function whyNotSealed({ name, report, isMaintained }: HeardPeer): string | undefined {
   if (report.data !== "current") return `${name} has other data now`;
   if (isMaintained) return `the copy on ${name} is in maintenance`;

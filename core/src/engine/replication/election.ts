@@ -7,7 +7,7 @@
 import type { Confirmers } from "../../ports/index.js";
 import { canAgreeWithoutOne, openStep, prepareStep, proposed } from "./agreement.js";
 import { namesOfCopy } from "./copy-names.js";
-import { namesOf, sealable, whyNotElectable, whyUndecided } from "./electable.js";
+import { namesOf, stayingPeers, whyNotElectable, whyUndecided } from "./electable.js";
 import {
   dataOf,
   drainStep,
@@ -84,7 +84,7 @@ function fetchingForMs({ copy, nowMs }: Facts, { fetching }: Memory): number | u
 }
 
 function gatherStep(facts: Facts, level: readonly HeardPeer[], memory: Memory): ReplicaStep | undefined {
-  const expected = sealable(facts).filter(({ report }) => !report.isLeaving);
+  const expected = stayingPeers(facts);
   const { count } = confirmersAmong(expected.map(nameOf), facts.peers.length + 1);
   memory.completeSinceMs ??= facts.nowMs;
   const isLate = facts.nowMs - memory.completeSinceMs >= REPLICATION_LIMITS.gatherMs;
@@ -117,14 +117,14 @@ function establish(
     follows: undefined,
     replacing: undefined,
     forks: undefined,
-    // What was before a new history is given up.
+    // A founding or a forced promotion gives up all earlier sync sets.
     ...(history.length === 1 && { lastCommitted: undefined }),
   });
 }
 
 /** Whether the other copies have all writes, and are enough for a primary with its synchronous standbys. */
 export function canElectWithoutSelf(facts: Facts, syncSet: SyncSet): boolean {
-  const others = sealable(facts).filter(({ report }) => !report.isLeaving);
+  const others = stayingPeers(facts);
   const { count } = confirmersAmong(others.map(nameOf), facts.peers.length + 1);
   return covers(namesOf(others), syncSet) && others.length > count;
 }

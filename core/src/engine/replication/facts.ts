@@ -14,7 +14,7 @@ export const REPLICATION_LIMITS = {
   nearBytes: 64 * 1024 * 1024,
   /** @limit Databases: Time without progress of a copy that has work. For a primary the status shows an outage, and a standby is not promoted. */
   stallMs: 4000,
-  /** A candidate that has fetched nothing for the first time leaves the role to the copy that is ahead, until the second. */
+  /** A candidate that has fetched nothing for `stuck` leaves the role to the copy that is ahead. It may try again after `retry`. */
   fetchMs: { stuck: 5000, retry: 30_000 },
   /** A primary that has lost its role waits so long before it stands again, because the cluster is about to name another node. */
   standBackMs: 3000,

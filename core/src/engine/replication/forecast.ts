@@ -7,6 +7,7 @@ import {
   mayHaveGoneOn,
   namesOf,
   sealable,
+  stayingPeers,
   whyNotElectable,
   whyUncovered,
 } from "./electable.js";
@@ -55,7 +56,7 @@ export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
     const why = whyNotGoingOn(primary, copies, syncSet, whyNoRecord);
     return why === undefined ? { primaries: [primary.name] } : { primaries: [], why };
   }
-  const candidates = sealable(copies).filter(({ report }) => !report.isLeaving);
+  const candidates = stayingPeers(copies);
   const obstacles = candidates.map(
     (one) =>
       whyNotElectable(candidacyOf(one, copies, ledger), syncSet) ??

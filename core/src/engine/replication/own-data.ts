@@ -4,7 +4,7 @@ import { dataOf, type Facts, isEstablished, livePrimary, type ReplicaStep, save 
 import { revise } from "./primary.js";
 import { forkOf, NO_CONFIRMERS } from "./sync-set.js";
 
-/** The step that notes what has changed. Undefined: nothing has. `isServing`: this copy is the primary. */
+/** Returns the step that updates the note, or undefined if the note is up to date. `isServing`: this copy is the primary. */
 export function noteStep(facts: Facts, isServing: boolean): ReplicaStep | undefined {
   const { self, note, copy } = facts;
   // Data that was just copied, or is of Systole 1.1. A silent agent may still name the data before.
