@@ -17,6 +17,7 @@ export {
   Forecaster,
   type GroupForecast,
   type Loss,
+  type Standpoint,
   type RulesPath,
   type SavedNode,
   type SavedNodes,

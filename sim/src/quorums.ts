@@ -107,7 +107,9 @@ export class SimulatedWitness implements SimulatedQuorum {
 
   /** As `Quorum.check`. */
   check(self: string): string | undefined {
-    if (this.away) return "it did not answer";
+    const { name = "witness" } = this.timings;
+    const isCut = [`${self}>${name}`, `${name}>${self}`].some((way) => this.world?.cuts.has(way));
+    if (this.away || isCut) return "it did not answer";
     const decision = decide(
       this.record,
       { op: "hello", holder: self, epoch: this.epochs.get(self) ?? 0 },

@@ -270,19 +270,20 @@ class Policy implements PolicyMachine {
       return why === undefined ? [] : [[node, why] as const];
     });
     const picture = this.placement.picture(this.groups.all, world, {
-      members: isolation.voting(),
       gaveWay: [...ownership.givingWay.by],
-      isolation: init.isolation ?? "hold",
-      hasQuorum: init.quorum === true,
-      voting: init.voting,
       silence: host.silence,
       leaseHolder: isolation.leaseHolder(),
       pinged: isolation.pinged,
-      leaseNeedsQuorum: watchdog?.lease.needsQuorum === true,
       unfenced: [...world.mustBeFenced, ...world.rivals],
       fenceFailures,
     });
-    return { ...picture, views: this.viewOfGroups(nodes).groups };
+    const quorum = {
+      members: isolation.voting(),
+      isolation: init.isolation ?? "hold",
+      votings: host.votings ?? (init.quorum === true ? [init.voting] : []),
+      leaseNeedsQuorum: watchdog?.lease.needsQuorum === true,
+    };
+    return { ...picture, quorum, views: this.viewOfGroups(nodes).groups };
   }
 
   violations(): readonly string[] {

@@ -1,5 +1,5 @@
 // What a program can do with the node that it has created.
-import type { ClusterView, Forecaster } from "../engine/index.js";
+import type { ClusterView, Forecaster, Standpoint } from "../engine/index.js";
 import type {
   AddressGuardView,
   ClusterAccess,
@@ -48,8 +48,11 @@ export interface Cluster {
   preview(placement: PlacementRules): readonly PlannedAction[] | undefined;
   /** As `PolicyMachine.plan`. */
   plan(request: OperatorRequest): RequestPlan | undefined;
-  /** Tells what losses would cost as things are now. `fenceFailures`: by node, why its fence would fail. Undefined: the policy cannot tell. */
-  forecaster(fenceFailures?: ReadonlyMap<string, string>): Forecaster | undefined;
+  /** Tells what losses would cost as things are now. `fenceFailures`: by node, why its fence would fail. `told`: by peers. Undefined: the policy cannot tell. */
+  forecaster(
+    fenceFailures?: ReadonlyMap<string, string>,
+    told?: readonly Standpoint[],
+  ): Forecaster | undefined;
   /**
    * Applies a configuration with other groups, resources or rules of placement. Unchanged resources keep running. Throws a `SystoleError` with
    * `details.obstacles` when the change requires a restart of the node; then nothing has changed. `agreed`: the text in the cluster record that is

@@ -1,5 +1,11 @@
 // A running node of a cluster. Connects the engine with the configured media, agents, fence devices, quorums, notifiers and stores.
-import { DEFAULT_FENCING_RULES, type ClusterView, type Engine, Forecaster } from "../engine/index.js";
+import {
+  DEFAULT_FENCING_RULES,
+  type ClusterView,
+  type Engine,
+  Forecaster,
+  type Standpoint,
+} from "../engine/index.js";
 import { typed } from "../events/index.js";
 import {
   Notifier,
@@ -237,9 +243,17 @@ class RunningCluster implements Cluster {
     return this.engine.plan(request);
   }
 
-  forecaster(fenceFailures: ReadonlyMap<string, string> = new Map()): Forecaster | undefined {
-    const picture = this.engine.picture?.({ silence: this.quorums.silence(), fenceFailures });
-    return picture && new Forecaster(picture, (resource, loss) => this.replicas.forecast(resource, loss));
+  forecaster(
+    fenceFailures: ReadonlyMap<string, string> = new Map(),
+    told?: readonly Standpoint[],
+  ): Forecaster | undefined {
+    const { engine, quorums, replicas } = this;
+    const picture = engine.picture?.({
+      votings: quorums.votings(),
+      silence: quorums.silence(),
+      fenceFailures,
+    });
+    return picture && new Forecaster(picture, (resource, loss) => replicas.forecast(resource, loss), told);
   }
 
   async reconfigure(model: ClusterModel, plugins: readonly Plugin[], agreed?: string): Promise<void> {

@@ -47,7 +47,7 @@ import {
 import type { NamedFenceDevice } from "./fencing/fence-devices.js";
 import { watchdogRulesOf } from "./fencing/watchdog-driver.js";
 import { Media, type MediaInit } from "./media.js";
-import { type NamedQuorum, votingOf } from "./quorums.js";
+import { type NamedQuorum, ruleOf, votingOf } from "./quorums.js";
 import { type Identity, readState } from "./saved-state.js";
 import type { Predecessor } from "./succession.js";
 
@@ -354,7 +354,7 @@ function recordInit({
     mayBeOutdated: restored.isOutdated === true,
     confirmsSaves,
     entropy: Array.from(seedBytes, (byte) => byte.toString(16).padStart(2, "0")).join(""),
-    ...(voting && { voting: { ...voting, witnesses: (voting.witnesses ?? []).map(({ name }) => name) } }),
+    ...(voting && { voting: ruleOf(voting) }),
   };
 }
 

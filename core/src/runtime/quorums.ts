@@ -8,6 +8,7 @@ import {
   type QuorumCheck,
   type QuorumQuestion,
   type Voting,
+  type VotingRule,
   waitFor,
 } from "../ports/index.js";
 import { aborted, boundedCall, isQuorumAnswer, noAnswer, reasonOf } from "./plugin-call.js";
@@ -54,6 +55,10 @@ export function votingOf(quorums: readonly NamedQuorum[]): Voting | undefined {
   return quorums.find(({ quorum }) => quorum.voting !== undefined)?.quorum.voting;
 }
 
+export function ruleOf(voting: Voting): VotingRule {
+  return { ...voting, witnesses: (voting.witnesses ?? []).map(({ name }) => name) };
+}
+
 export class Quorums {
   readonly witnesses: WitnessVoters;
   private readonly ended = new AbortController();
@@ -89,6 +94,10 @@ export class Quorums {
     const read = this.readWitnesses();
     if (this.silence() === undefined) await waitFor(read, { limitMs: QUORUM_LIMITS.readMs });
     return this.init.quorums.flatMap(({ name }) => this.known.get(name) ?? []);
+  }
+
+  votings(): readonly (VotingRule | undefined)[] {
+    return this.init.quorums.map(({ quorum: { voting } }) => voting && ruleOf(voting));
   }
 
   /** Why a quorum did not answer its last check or question. */

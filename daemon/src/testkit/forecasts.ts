@@ -18,9 +18,9 @@ export function forecastsOf({ copies, ...wanted }: Wanted): ForecastWatch {
   let engine: NodeEngine | undefined;
   return new ForecastWatch(
     {
-      forecaster: (fenceFailures) => {
+      forecaster: (fenceFailures = new Map(), told = []) => {
         const picture = (engine ??= engineOf(wanted)).picture?.({ fenceFailures });
-        return picture && new Forecaster(picture, copies);
+        return picture && new Forecaster(picture, copies, told);
       },
     },
     new NodeClock(),

@@ -150,9 +150,10 @@ export class NativeLab {
     return name === undefined ? undefined : this.lab.node(name);
   }
 
-  async view(name: string): Promise<ReplicationView | undefined> {
-    return ((await this.lab.status(name)) as { replication?: readonly ReplicationView[] } | undefined)
-      ?.replication?.[0];
+  async view(name: string, options?: { readonly peers: true }): Promise<ReplicationView | undefined> {
+    return (
+      (await this.lab.status(name, options)) as { replication?: readonly ReplicationView[] } | undefined
+    )?.replication?.[0];
   }
 
   /** Resolves when a write has been acknowledged after now. */

@@ -21,8 +21,6 @@ const CLUSTERS = (["debian", "conda-forge"] as const).flatMap((build) => [
 ]);
 
 describeInLab("PostgreSQL under random faults", () => {
-  const falseAlarmsInCuts: string[] = [];
-
   it.each(CLUSTERS)("loses no row on $name", { timeout: 1_200_000 }, async (cluster) => {
     const dice = new Dice(SEED, cluster.name);
     const native = await NativeLab.open(cluster);
@@ -62,7 +60,7 @@ describeInLab("PostgreSQL under random faults", () => {
       const first = await begin(dice.one(Object.keys(FAULTS)));
       await pause(NOTICED_MS);
       const primary = native.primary();
-      const view = primary && (await native.view(primary.name));
+      const view = primary && (await native.view(primary.name, { peers: true }));
       if (primary === undefined || view?.primary !== primary.name) return [first];
       const what = `power off on ${primary.name}, with the forecast: ${view.why ?? "safe"}`;
       console.log(`${first.what}, then ${what}`);
@@ -70,9 +68,7 @@ describeInLab("PostgreSQL under random faults", () => {
       const sinceMs = monotonicMs() + 1000;
       await (view.isFailoverSafe ? native.writesAgain() : pause(NOTICED_MS));
       const isServed = native.acknowledged.some(({ atMs }) => atMs > sinceMs);
-      const isKnownFault = isServed && !view.isFailoverSafe && /^(half a cable|cut from)/.test(first.what);
-      if (isKnownFault) falseAlarmsInCuts.push(`${first.what}, then ${what}`);
-      expect(isServed).toBe(view.isFailoverSafe || isKnownFault);
+      expect(isServed).toBe(view.isFailoverSafe);
       return [first, { what, mend }];
     };
     const rounds = [
@@ -105,11 +101,4 @@ describeInLab("PostgreSQL under random faults", () => {
       `${cluster.name}: ${count} rounds, ${native.acknowledged.length} rows, ${times("replica.elected")} elections, ${times("replica.rewound")} rewinds, ${times("replica.copied")} copies`,
     );
   });
-
-  it(
-    "raises no false alarm in a partial cut (known fault: a node counts only on the peers that it reaches)",
-    // Another seed may draw no such round.
-    { fails: process.env["SYSTOLE_SEEDS"] === undefined },
-    () => expect(falseAlarmsInCuts).toEqual([]),
-  );
 });

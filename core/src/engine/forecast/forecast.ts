@@ -1,19 +1,27 @@
 // Answers one question: after these losses, would each group be served, and with every commit? It asks the code that would act, in this order:
-//   survivors.ts   the count of the votes and the table of isolation: may the other nodes serve, start groups, and write the record?
+//   survivors.ts   the count of the votes and the table of isolation: may each other node serve, start groups, and write the record?
 //   the host       replication: which copies could be the primary with nothing lost?
 //   a `Placer`     placement: where would each group run?
 // A forecast changes nothing, and no step of the engine makes one.
-import type { ClusterRecord, GroupView, PlacementRules, RecordChange } from "../../ports/index.js";
+import type {
+  ClusterRecord,
+  GroupView,
+  PlacementRules,
+  RecordChange,
+  VotingRule,
+} from "../../ports/index.js";
 import { indexOf } from "../lookups.js";
 import { changedRecord } from "../record/change-record.js";
 import type { CopyForecast, CopyLoss } from "../replication/forecast.js";
 import type { Work } from "../rules/allocation.js";
 import { groupNames } from "../rules/situation.js";
 import type { Hindrance, Loss, Outlook, Placer } from "./outlook.js";
-import { namesOf, prospectsOf, type Side } from "./survivors.js";
+import { namesOf, prospectsOf, type QuorumRules, type Standpoint } from "./survivors.js";
 
 /** What only the host of the engine knows. */
 export interface HostFacts {
+  /** As in `QuorumRules`. Default: that of the record. */
+  readonly votings?: readonly (VotingRule | undefined)[];
   /** Why a quorum did not answer its last check. */
   readonly silence?: string | undefined;
   /** By node: why the last test of its fence devices has failed. */
@@ -22,7 +30,8 @@ export interface HostFacts {
 
 /** The cluster at one moment, as one node sees it. */
 export interface Picture {
-  readonly side: Side;
+  readonly quorum: QuorumRules;
+  readonly standpoint: Standpoint;
   readonly rules: PlacementRules;
   readonly record: ClusterRecord;
   readonly placer: Placer;
@@ -42,15 +51,30 @@ export class Forecaster {
   readonly names: readonly string[];
   /** The nodes that serve each group now. */
   readonly served: ReadonlyMap<string, readonly string[]>;
+  readonly standpoint: Standpoint;
+  /** A peer that reaches more nodes than this one. Only its forecast counts on them. */
+  readonly betterPlaced: string | undefined;
+  private readonly standpoints: readonly Standpoint[];
 
   constructor(
     private readonly picture: Picture,
     /** As `ReplicaDesk.forecast`. */
     private readonly copies?: (resource: string, loss: CopyLoss) => CopyForecast | undefined,
+    /** Those of peers. The others are taken to see what this node sees. */
+    told: readonly Standpoint[] = [],
   ) {
-    const { side, rules, views } = picture;
+    const { quorum, standpoint, rules, views } = picture;
+    const { present } = (this.standpoint = standpoint);
+    const order = [...new Set([...rules.nodes.map(({ name }) => name), ...present])];
+    this.standpoints = order
+      .filter((node) => present.includes(node))
+      .map((node) => told.find((one) => one.node === node) ?? { ...standpoint, node });
+    const [widest = standpoint] = this.standpoints.toSorted(
+      (one, other) => other.present.length - one.present.length,
+    );
+    this.betterPlaced = widest.present.length > present.length ? widest.node : undefined;
     const viewsOf = indexOf(views.filter(serves), ({ key, copyOf = key }) => [copyOf]);
-    this.names = [...side.present.toSorted(), ...(side.voting?.witnesses ?? [])];
+    this.names = [...present.toSorted(), ...quorum.votings.flatMap((voting) => voting?.witnesses ?? [])];
     this.served = new Map(
       rules.groups.map(({ name }) => [name, viewsOf(name).flatMap(({ owner = [] }) => owner)]),
     );
@@ -58,10 +82,11 @@ export class Forecaster {
 
   /** Plain data. While it stays the same, so does the forecast for the loss of each of `names`. */
   basis(): unknown {
-    const { side, rules, record, placer } = this.picture;
-    const copies = this.names.map((name) => this.copiesAfter([{ how: "lost", name }], undefined));
+    const { quorum, rules, record, placer } = this.picture;
+    const losses = this.names.map((name) => [{ how: "lost", name } as const]);
+    const copies = losses.map((loss) => this.copiesAfter(loss, undefined));
     return [
-      side,
+      losses.map((loss) => [loss, prospectsOf(quorum, this.standpoints, loss)]),
       rules,
       record.modes,
       record.wishes,
@@ -73,11 +98,13 @@ export class Forecaster {
   }
 
   *after(given: readonly Loss[]): Work<readonly GroupForecast[]> {
-    const { side, rules, record, placer } = this.picture;
-    const losses = given.map((loss) =>
+    const { quorum, rules, record, placer } = this.picture;
+    const asked = given.map((loss) =>
       "group" in loss ? { ...loss, group: groupNames(rules.groups).get(loss.group) ?? loss.group } : loss,
     );
-    const { noService, noStart, whyNoRecord } = prospectsOf(side, losses);
+    const { noService, noStarts, outcasts, whyNoRecord } = prospectsOf(quorum, this.standpoints, asked);
+    const losses = [...asked, ...outcasts.map((name) => ({ how: "stopped", name }) as const)];
+    const noStartOn = new Map(noStarts);
     const copies = this.copiesAfter(losses, whyNoRecord);
     const placed = yield* placer.place({
       gone: namesOf(losses, "lost", "stopped", "deleted"),
@@ -90,7 +117,7 @@ export class Forecaster {
       if (known !== undefined) return known;
       const servedBy = this.served.get(group) ?? [];
       const { nodes: all = [], hindrance: unplaced, needs = [] } = placed.get(group) ?? {};
-      const nodes = all.filter((node) => noStart === undefined || servedBy.includes(node));
+      const nodes = all.filter((node) => !noStartOn.has(node) || servedBy.includes(node));
       // The promotion of a group may need a group that starts after its copies.
       forecasts.set(group, { group, servedBy, nodes });
       const lost = copies.find((one) => one.group === group && one.nodes.length === 0);
@@ -98,7 +125,7 @@ export class Forecaster {
         noService ??
         (lost && { cause: "copies", why: lost.why ?? "no copy could be promoted" }) ??
         needs.flatMap((name) => forecastOf(name).hindrance ?? [])[0] ??
-        (nodes.length === 0 ? (unplaced ?? noStart) : undefined);
+        (nodes.length === 0 ? (unplaced ?? noStartOn.get(all[0] ?? "")) : undefined);
       const forecast = { group, servedBy, nodes: hindrance ? [] : nodes, hindrance, mayLose: lost?.mayLose };
       forecasts.set(group, forecast);
       return forecast;
@@ -108,10 +135,10 @@ export class Forecaster {
 
   /** For each replicated resource, the nodes that could have the primary. */
   private copiesAfter(losses: readonly Loss[], whyNoRecord: string | undefined) {
-    const { rules, side } = this.picture;
+    const { rules, quorum } = this.picture;
     const promotable = rules.groups.filter((group) => group.promotable !== undefined);
     return promotable.flatMap(({ name: group, resources }) => {
-      const ended = losses.filter((loss) => side.members.includes(loss.name) && endsCopy(loss, group));
+      const ended = losses.filter((loss) => quorum.members.includes(loss.name) && endsCopy(loss, group));
       // After a stop in order the copies have time to go on without it, so a later loss is no double fault.
       const how =
         (["lost", "deleted"] as const).find((way) => ended.every((loss) => loss.how === way)) ?? "stopped";

@@ -5,44 +5,88 @@ import { rowFor, sightOf, type Verdict, verdictOfPings } from "../isolation/tabl
 import { nameOfVoter, quorumFor, type Roll } from "../record/voters.js";
 import type { Hindrance, Loss } from "./outlook.js";
 
-/** The nodes on this side of the cluster, and what decides about their quorum. */
-export interface Side {
+/** What decides about the quorum of every node. */
+export interface QuorumRules {
   readonly members: readonly string[];
-  /** This node, and the peers that it reaches. */
+  readonly isolation: IsolationPolicy;
+  /** How each quorum counts. Undefined: it grants while its check passes. */
+  readonly votings: readonly (VotingRule | undefined)[];
+  /** The lease of the watchdog ends without the quorum. */
+  readonly leaseNeedsQuorum: boolean;
+}
+
+/** What only one node knows, because each has its own way to its peers, to a witness and to a fence device. Plain data. */
+export interface Standpoint {
+  readonly node: string;
+  /** That node, and the peers that it reaches. */
   readonly present: readonly string[];
   /** Nodes that have left, and do not count until they return. */
   readonly gaveWay: readonly string[];
-  readonly isolation: IsolationPolicy;
-  readonly hasQuorum: boolean;
-  readonly voting: VotingRule | undefined;
   readonly roll: Roll;
   /** Why a quorum does not answer. */
-  readonly silence: string | undefined;
+  readonly silence?: string | undefined;
   /** The node that holds the lease of a witness. */
-  readonly leaseHolder: string | undefined;
+  readonly leaseHolder?: string | undefined;
   /** Whether a ping node answers. Undefined: there is none. */
-  readonly pinged: boolean | undefined;
-  /** The lease of the watchdog ends without the quorum. */
-  readonly leaseNeedsQuorum: boolean;
+  readonly pinged?: boolean | undefined;
   /** Nodes that wait to be fenced. */
   readonly unfenced: readonly string[];
   /** Nodes whose fence would fail, each with the reason. */
   readonly fenceFailures: readonly (readonly [string, string])[];
 }
 
-export interface Prospects {
+type Side = QuorumRules & Standpoint;
+
+interface Permissions {
   /** Set if every group would stop. */
   readonly noService: Hindrance | undefined;
-  /** Set if no group could start on another node. */
+  /** Set if no further group could start. */
   readonly noStart: Hindrance | undefined;
   readonly whyNoRecord: string | undefined;
+}
+
+export interface Prospects extends Omit<Permissions, "noStart"> {
+  /** Survivors that would stop their groups, while the others go on. */
+  readonly outcasts: readonly string[];
+  /** The survivors on which no further group could start. */
+  readonly noStarts: readonly (readonly [string, Hindrance])[];
 }
 
 export function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]): readonly string[] {
   return losses.flatMap(({ how, name }) => (ways.includes(how) ? name : []));
 }
 
-export function prospectsOf(side: Side, losses: readonly Loss[]): Prospects {
+/** `standpoints`: one of each node that is there. */
+export function prospectsOf(
+  rules: QuorumRules,
+  standpoints: readonly Standpoint[],
+  losses: readonly Loss[],
+): Prospects {
+  const gone = namesOf(losses, "lost", "stopped", "deleted");
+  const reachOf = ({ present }: Standpoint): number => present.filter((name) => !gone.includes(name)).length;
+  const survivors = standpoints
+    .filter(({ node }) => !gone.includes(node))
+    .toSorted((one, other) => reachOf(other) - reachOf(one))
+    .map((one) => ({ ...one, ...permissionsOf({ ...rules, ...one }, losses) }));
+  // As in `coordinatorOf`.
+  const coordinator = survivors.find(({ noService }) => noService === undefined);
+  if (coordinator === undefined) {
+    const [{ noService = NO_NODE, whyNoRecord: why } = {}] = survivors;
+    return { noService, whyNoRecord: why, outcasts: [], noStarts: [] };
+  }
+  return {
+    noService: undefined,
+    whyNoRecord: coordinator.whyNoRecord,
+    outcasts: survivors.flatMap(({ node, noService }) => (noService === undefined ? [] : node)),
+    noStarts: survivors.flatMap(({ node, noStart = coordinator.noStart }) =>
+      noStart ? [[node, noStart]] : [],
+    ),
+  };
+}
+
+const NO_NODE: Hindrance = { cause: "placement", why: "no other node is there" };
+
+function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
   const { isolation } = side;
   const [gone, deleted] = [namesOf(losses, "lost", "stopped", "deleted"), namesOf(losses, "deleted")];
   const members = side.members.filter((name) => !deleted.includes(name));
@@ -52,10 +96,9 @@ export function prospectsOf(side: Side, losses: readonly Loss[]): Prospects {
   const gaveWay = [...side.gaveWay, ...(givesWay ? namesOf(losses, "stopped") : [])];
   const counted = members.filter((name) => left.includes(name) || !gaveWay.includes(name));
   const sight = sightOf(counted.length - 1, left.length - 1, gaveWay.length > 0);
-  const quorum = side.hasQuorum ? verdict : verdictOfPings(side.pinged, sight);
+  const quorum = side.votings.length > 0 ? verdict : verdictOfPings(side.pinged, sight);
   const lapses = side.leaseNeedsQuorum && left.length < counted.length && quorum !== "granted";
   const row = rowFor({ self: lapses ? "lapsed" : "present", sight, quorum, carrier: "up", isolation });
-  const noNode = { cause: "placement", why: "no other node is there" } as const;
   const lost = namesOf(losses, "lost");
   // A node that runs leaves its commits behind before it is deleted.
   const noRecord = whyNoRecord(
@@ -66,35 +109,47 @@ export function prospectsOf(side: Side, losses: readonly Loss[]): Prospects {
   const isStranded = noRecord !== undefined && lost.includes(side.leaseHolder ?? "");
   const noQuorum = { cause: "quorum", why: isStranded ? noRecord : why } as const;
   return {
-    noService: left.length === 0 ? noNode : row.serve === "no" || isStranded ? noQuorum : undefined,
+    noService: left.length === 0 ? NO_NODE : row.serve === "no" || isStranded ? noQuorum : undefined,
     noStart: row.take === "no" ? noQuorum : unfenced(side, lost, deleted),
     whyNoRecord: noRecord,
   };
 }
 
-/** The answer of the quorum to the nodes that are `left`, and the reason if that is no grant. */
+interface QuorumVerdict {
+  readonly verdict: Verdict;
+  /** The reason, if that is no grant. */
+  readonly why: string;
+}
+
+/** The answer of all quorums to the nodes that are `left`. */
 function answerTo(
   left: readonly string[],
   members: readonly string[],
   gone: readonly string[],
-  { hasQuorum, voting, roll, silence, pinged }: Side,
-): { readonly verdict: Verdict; readonly why: string } {
-  if (!hasQuorum) return { verdict: verdictOfPings(pinged, "none"), why: "no ping node answers" };
+  { votings, roll, silence, pinged }: Side,
+): QuorumVerdict {
+  if (votings.length === 0) return { verdict: verdictOfPings(pinged, "none"), why: "no ping node answers" };
   const lack = `${left.join(", ")} would have no quorum`;
-  const counts = (name: string): boolean =>
-    voting?.shrinks !== true ||
+  const hasVote = (name: string): boolean =>
     left.includes(name) ||
     gone.includes(name) ||
     Object.keys(roll.voters).some((id) => nameOfVoter(id) === name);
-  const verdict = voting && quorumFor(left, members.filter(counts), voting);
-  if (verdict === "granted" || verdict === "denied") return { verdict, why: lack };
-  const { witnesses = [] } = voting ?? {};
-  const silent = witnesses.filter((name) => gone.includes(name) || roll.silent.includes(name));
-  // The check of a quorum fails with any one of its witnesses, but a majority of them is enough.
-  const failure = witnesses.length > 1 ? undefined : silence;
-  if (failure !== undefined) return { verdict: "unreachable", why: `${lack}: ${failure}` };
-  const answers = silent.length === 0 || 2 * silent.length < witnesses.length;
-  return { verdict: answers ? "granted" : "unreachable", why: `${lack} without ${silent.join(", ")}` };
+  const ofService = (witnesses: readonly string[] = []): QuorumVerdict => {
+    const silent = witnesses.filter((name) => gone.includes(name) || roll.silent.includes(name));
+    // The check of a quorum fails with any one of its witnesses, but a majority of them is enough.
+    const failure = witnesses.length > 1 ? undefined : silence;
+    if (failure !== undefined) return { verdict: "unreachable", why: `${lack}: ${failure}` };
+    const answers = silent.length === 0 || 2 * silent.length < witnesses.length;
+    return { verdict: answers ? "granted" : "unreachable", why: `${lack} without ${silent.join(", ")}` };
+  };
+  const answers = votings.map((voting): QuorumVerdict => {
+    const verdict = voting && quorumFor(left, voting.shrinks ? members.filter(hasVote) : members, voting);
+    return verdict === "granted" || verdict === "denied"
+      ? { verdict, why: lack }
+      : ofService(voting?.witnesses);
+  });
+  const first = (wanted: Verdict) => answers.find(({ verdict }) => verdict === wanted);
+  return first("denied") ?? first("unreachable") ?? { verdict: "granted", why: lack };
 }
 
 function unfenced(side: Side, lost: readonly string[], deleted: readonly string[]): Hindrance | undefined {

@@ -148,15 +148,15 @@ export abstract class PlacementStrategy implements RecordFacts {
     return members && Object.keys(members);
   }
 
-  /** Adds the facts of placement and of the record to those of the `side`. */
+  /** Adds the facts of placement and of the record to those of the `standpoint`. */
   picture(
     groups: Owned["groups"],
     world: World,
-    side: Omit<Picture["side"], "present" | "roll">,
-  ): Omit<Picture, "views"> {
+    standpoint: Omit<Picture["standpoint"], "node" | "present" | "roll">,
+  ): Omit<Picture, "quorum" | "views"> {
     const [present, roll] = [[world.self, ...reachedAmong(world.peers)], this.keeper.roll()];
     return {
-      side: { ...side, present, roll },
+      standpoint: { ...standpoint, node: world.self, present, roll },
       rules: this.rules,
       record: this.record(),
       placer: this.placer(groups, world),

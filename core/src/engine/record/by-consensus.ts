@@ -218,6 +218,8 @@ export class ByConsensus {
       if (node?.isFailing === true) return `${name} cannot write to its state directory`;
       const { report } = witness ?? node ?? {};
       if (report === undefined) return `${name} is not heard`;
+      if (witness === undefined && name !== around.self && !around.situation.reached.includes(name))
+        return `${name} does not hear ${around.self}`;
       return report.id === id ? undefined : `${name} has lost its state`;
     };
     const silent = replica.witnesses.all.flatMap(({ name }) => {

@@ -263,7 +263,8 @@ export class Replica {
 
   /** What a copy still saves while a step of its agent hangs, because the others may need its agreement. */
   noteBesideStep(facts: Facts): ReplicaStep | undefined {
-    return this.stall.reason(facts.nowMs) === undefined ? undefined : learnStep(facts);
+    const step = this.stall.reason(facts.nowMs) === undefined ? undefined : learnStep(facts);
+    return step && this.failures.isHeld(step.kind, facts.nowMs) ? undefined : step;
   }
 
   /** The server is the primary, and a write has been confirmed since. */
@@ -279,7 +280,10 @@ export class Replica {
       learnStep(facts) ??
       (facts.cannotSave && this.isServing(facts) ? undefined : noteStep(facts, this.isServing(facts)));
     if (step !== undefined) return step;
-    if (facts.isMaintained && !this.isServing(facts)) return wait("waiting", "it is in maintenance");
+    if (facts.isMaintained && !this.isServing(facts))
+      return isForked(facts)
+        ? wait("blocked", "it was promoted or restored by hand")
+        : wait("waiting", "it is in maintenance");
     if (memory.order === "promote" && hasWholeData(facts)) return forcedStep(facts, memory);
     if (wish === "stopped") return wait("stopped");
     const { syncSet } = note;

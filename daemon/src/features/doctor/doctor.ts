@@ -77,7 +77,7 @@ export async function clusterFindings(
   parts: DoctorParts = PARTS,
 ): Promise<DoctorDocument> {
   const { runDir, node: only } = options;
-  const { status } = await ownStatus(runDir);
+  const { status } = await ownStatus(runDir, { peers: true });
   const all = status.nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name);
   const nodes = only === undefined && parts.isRoot ? all : [only ?? status.node];
   const clocks = only === undefined ? await unlessDaemonIsDown(clockOffsets(runDir)) : [];

@@ -11,7 +11,7 @@ import {
 } from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 import { addAttributeCommands } from "./attributes.js";
-import { type CostOptions, takeOut } from "./cost.js";
+import { type CostOptions, takeOut, warnOfForks } from "./cost.js";
 
 const YES = ["--yes", "do not ask, even if this costs the quorum or the last spare node"] as const;
 
@@ -108,9 +108,10 @@ const addRecordCommands: Commands = (program, terminal) => {
   )
     .addArgument(new Argument("<switch>", "whether maintenance is on").choices(["on", "off"]))
     .argument("[group-or-resource]", "as `systole status` shows it; without it, the whole cluster")
-    .action((word: "on" | "off", group: string | undefined, options: OperateOptions) =>
-      operate({ command: "maintenance", on: word === "on", group }, options, terminal),
-    );
+    .action(async (word: "on" | "off", group: string | undefined, options: OperateOptions) => {
+      if (word === "off") await warnOfForks(group, options, terminal);
+      return operate({ command: "maintenance", on: word === "on", group }, options, terminal);
+    });
 };
 
 const NODE_HELP = `

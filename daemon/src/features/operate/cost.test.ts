@@ -1,7 +1,8 @@
 import type { Loss } from "@systole/core";
 import { expect, it, onTestFinished } from "vitest";
 import { runCommandLine } from "../../cli.js";
-import { costsOf } from "../../node/peers/forecast-service.js";
+import { forecastService } from "../../node/peers/forecast-service.js";
+import type { ServiceContext } from "../../node/peers/service.js";
 import type { ClusterStatus } from "../../node/status/status-document.js";
 import { FakeDaemon, sampleStatus } from "../../testkit/fake-cluster.js";
 import { forecastsOf } from "../../testkit/forecasts.js";
@@ -14,15 +15,16 @@ async function warningsOf(line: string, status: ClusterStatus): Promise<string> 
   onTestFinished(() => daemon.close());
   const { cluster } = daemon;
   cluster.current = status;
+  const context = { handle: cluster, call: async () => ({ ok: false }) } as unknown as ServiceContext;
   daemon.services = status.forecasts && {
     request: async ({ service, input }) => [
       {
         node: status.self,
         ok: true,
-        value: service === "forecast" && (await costsOf(input as Loss[], status.forecasts)),
+        value: service === "forecast" && (await forecastService.answer(input as Loss[], context)),
       },
     ],
-    withPeers: (own) => own(),
+    withPeers: async () => undefined,
     route: () => Promise.reject(new Error("nothing is routed")),
   };
   await daemon.open();
@@ -71,6 +73,10 @@ it("goes on with a daemon that makes no forecast", async () => {
 
 const COPYING = { state: "copying" } as const;
 const ONE: Scene = { copies: { charlie: COPYING } };
+const FORKED: Scene = {
+  hasPrimary: false,
+  copies: { alpha: { state: "waiting" }, bravo: { state: "blocked" } },
+};
 const NONE: Scene = { copies: { bravo: COPYING, charlie: COPYING } };
 
 it.each<[string, Scene, RegExp]>([
@@ -86,6 +92,8 @@ it.each<[string, Scene, RegExp]>([
   ["node standby bravo", ONE, /afterwards no node would serve db, web without alpha/],
   ["node standby charlie", ONE, /^$/],
   ["ban db bravo", ONE, /afterwards no node would serve db, web without alpha/],
+  ["maintenance off db", FORKED, /does not serve until `systole promote db bravo`/],
+  ["maintenance off", { copies: { bravo: { state: "blocked" } } }, /^$/],
   ["node delete alpha --force", NONE, /the other copies of db may lack the last writes of alpha/],
 ])("says what %s costs a database with %j", async (line, scene, warning) => {
   expect(await warningsOf(line, replicatedStatus(scene))).toMatch(warning);

@@ -7,7 +7,7 @@ import { operate, type OperateOptions } from "../../node/control/operate.js";
 import type { Operation } from "../../node/control/protocol.js";
 import { askCosts, warnOf } from "../../node/peers/ask-forecast.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
-import { replicationBehind } from "../../node/status/replication.js";
+import { copyText, replicationBehind, replicationOf } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 
 export type CostOptions = OperateOptions & { readonly yes?: boolean };
@@ -39,6 +39,23 @@ export async function takeOut(request: Removal, options: CostOptions, terminal: 
     if ((await confirmation(options, false)("Go on?")) !== true) return EXIT_CODES.error;
   }
   return operate(request, options, terminal);
+}
+
+/** For the end of a maintenance, which stops a server that was promoted by hand. `name`: absent for all groups. */
+export async function warnOfForks(
+  name: string | undefined,
+  { runDir }: OperateOptions,
+  { err }: Terminal,
+): Promise<void> {
+  const status = await statusOf(runDir);
+  if (status === undefined) return;
+  const meant = name === undefined ? status.replication : [replicationOf(name, status) ?? []].flat();
+  for (const { group, primary, copies } of meant ?? []) {
+    const copy = copies.find(({ state }) => state === "blocked");
+    if (copy === undefined || primary !== undefined) continue;
+    const text = `${copyText(group, copy)}; it does not serve until \`systole promote ${group} ${copy.node}\` chooses its data`;
+    warnOf([{ text }], err);
+  }
 }
 
 /** If the daemon does not answer, the operation itself says so. */

@@ -70,7 +70,7 @@ async function currentLines(
   const width = widthOf(out);
   const message = (text: string): readonly string[] => wrapped(sanitize(text), "", "", width);
   try {
-    const answer = await askReading(runDir, { command: "status" }, { timeoutMs: TIMEOUT_MS });
+    const answer = await askReading(runDir, { command: "status", peers: true }, { timeoutMs: TIMEOUT_MS });
     if (answer.ok && answer.status !== undefined)
       return monitorLines(answer.status, { output: out, width, isStill });
     return message(answer.reason ?? "the daemon's answer has no status");

@@ -149,7 +149,7 @@ export interface NodeEdit {
 export interface PeerAccess {
   request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]>;
   /** Adds what the peers report to the status of this node. */
-  withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument>;
+  withPeers(looked?: Promise<void>): Promise<StatusDocument | undefined>;
   /** Lets the features refuse the operation, or act before and after it. */
   wrap?(operation: Operation, perform: () => Promise<Answer>): Promise<Answer>;
   /** Performs the operation on the node that it concerns. */

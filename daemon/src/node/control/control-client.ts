@@ -168,8 +168,15 @@ export async function probeSocket(path: string): Promise<Probe> {
 const STATUS_MS = 5000;
 
 /** Throws `CONTROL_UNREACHABLE` when no daemon answers, and `CONTROL_REFUSED` while it starts. */
-export async function ownStatus(runDirectory: string): Promise<RunningProgram & { status: StatusDocument }> {
-  const answer = await askReading(runDirectory, { command: "status", look: true }, { timeoutMs: STATUS_MS });
+export async function ownStatus(
+  runDirectory: string,
+  options: { readonly peers?: true } = {},
+): Promise<RunningProgram & { status: StatusDocument }> {
+  const answer = await askReading(
+    runDirectory,
+    { command: "status", look: true, ...options },
+    { timeoutMs: STATUS_MS },
+  );
   if (answer.ok && answer.status !== undefined)
     return { status: answer.status, version: answer.version, build: answer.build };
   throw new SystoleError("CONTROL_REFUSED", answer.reason ?? "the daemon's answer has no status");

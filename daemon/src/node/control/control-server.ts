@@ -251,13 +251,11 @@ async function statusFor(
   { look, peers }: Extract<ControlRequest, { command: "status" }>,
   { handle, services }: Attached,
 ): Promise<StatusDocument> {
-  const looked = handle.look();
-  const own = async (): Promise<StatusDocument> => {
-    // Without `look`, this answer has the results of the previous check.
-    if (look === true) await looked;
-    return statusDocument(handle.status());
-  };
-  return peers === true && services !== undefined ? services.withPeers(own) : own();
+  const looking = handle.look();
+  // Without `look`, this answer has the results of the previous check.
+  const looked = look === true ? looking : undefined;
+  const [withPeers] = await Promise.all([peers === true ? services?.withPeers(looked) : undefined, looked]);
+  return withPeers ?? statusDocument(handle.status());
 }
 
 // Operations.

@@ -20,6 +20,7 @@ import {
 /** Those that every node needs. */
 const SERVICES: Services = {
   status: async () => (await import("./cluster-status.js")).statusService,
+  standpoint: async () => (await import("./standpoints.js")).standpointService,
   forecast: async () => (await import("./forecast-service.js")).forecastService,
   journal: async () => (await import("./journal-service.js")).journalService,
   operate: () => Promise.resolve(operateService),

@@ -2,14 +2,16 @@
 import { expect, it } from "vitest";
 import { FakeCluster, sampleStatus } from "../../testkit/fake-cluster.js";
 import { RecentEntries } from "../journal/journal.js";
-import { statusDocument } from "../status/status-document.js";
 import { ClusterWideStatus, statusService } from "./cluster-status.js";
 import type { DaemonContext } from "./service.js";
 
 const quorums = [{ name: "witness", answers: false }];
-const own = () => Promise.resolve(statusDocument({ ...sampleStatus(), quorums }));
 const daemon = (parts: Partial<DaemonContext>) =>
-  ({ handle: new FakeCluster(), events: new RecentEntries(), ...parts }) as DaemonContext;
+  ({
+    handle: Object.assign(new FakeCluster(), { current: { ...sampleStatus(), quorums } }),
+    events: new RecentEntries(),
+    ...parts,
+  }) as DaemonContext;
 
 it("adds a peer's full disk, and shows a silent witness once", async () => {
   const handle = new FakeCluster();
@@ -26,7 +28,7 @@ it("adds a peer's full disk, and shows a silent witness once", async () => {
   const status = new ClusterWideStatus(
     daemon({ call: (node) => Promise.resolve({ node, ok: true, value }) }),
   );
-  expect((await status.completed(own)).alerts?.map(({ name, node }) => [name, node])).toEqual([
+  expect((await status.completed()).alerts?.map(({ name, node }) => [name, node])).toEqual([
     ["quorum-silent", undefined],
     ["disk-full", "cluster1"],
   ]);
@@ -35,7 +37,7 @@ it("adds a peer's full disk, and shows a silent witness once", async () => {
 it("names a peer that never answers, and has one question to it under way", async () => {
   let calls = 0;
   const status = new ClusterWideStatus(daemon({ call: () => new Promise(() => (calls += 1)) }));
-  await status.completed(own);
-  expect((await status.completed(own)).unanswered).toMatchObject([{ node: "cluster1", code: "timeout" }]);
+  await status.completed();
+  expect((await status.completed()).unanswered).toMatchObject([{ node: "cluster1", code: "timeout" }]);
   expect(calls).toBe(1);
 });

@@ -1,19 +1,20 @@
 // The service `status`, and the status of the whole cluster: that of this node, with the problems that only its peers can see.
 import { setTimeout as after } from "node:timers/promises";
+import type { Standpoint } from "@systole/core";
 import { isResourceFailure, typed } from "@systole/core/events";
 import type { NodeView } from "@systole/core/ports";
 import * as v from "valibot";
-import { groupBy } from "../../kit/group-by.js";
 import { checked, failure, unansweredAmong, type NodeAnswer } from "../control/call-answers.js";
 import { declarationOf } from "../problems/problems.js";
 import { isOfOneNode } from "../status/alerts.js";
-import { risksIn, withForecast } from "../status/forecast.js";
+import type { JointForecast } from "../status/forecast.js";
+import { Replication } from "../status/replication-schema.js";
 import { statusDocument } from "../status/status-document.js";
-import { Alert, Risk, type StatusDocument } from "../status/status-schema.js";
+import { Alert, Forecast, type StatusDocument } from "../status/status-schema.js";
 import type { DaemonContext, Service } from "./service.js";
+import { jointForecaster, PEER_MS, PeerStandpoint } from "./standpoints.js";
 
-/** How long the status waits for a peer, and for one that left the last question unanswered. */
-const PEER_MS = 150;
+/** How long the status waits for a peer that left the last question unanswered. */
 const SILENT_PEER_MS = 15;
 /** After this time a peer answers with the previous results of its checks of disks and quorums. */
 const LOOK_MS = 30;
@@ -27,10 +28,14 @@ const Problems = v.object({
   failures: v.array(v.object({ group: v.string(), reason: v.string() })),
   /** Groups whose open connections the node still serves after a planned move. */
   drains: v.optional(v.array(v.string()), []),
-  /** Those of its forecast that other nodes may not see: each has its own way to a witness and to a fence device. */
-  risks: v.optional(v.array(v.object({ group: v.string(), ...Risk.entries }))),
+  standpoint: v.optional(PeerStandpoint),
 });
 type Problems = v.InferOutput<typeof Problems>;
+
+const PeerForecast = v.object({
+  forecast: v.optional(v.array(Forecast)),
+  replication: v.optional(v.array(v.pick(Replication, ["resource", "primary", "isFailoverSafe", "why"]))),
+});
 
 /** By node: the links over which it is heard. */
 export const Hearing = v.record(v.string(), v.array(v.string()));
@@ -42,13 +47,14 @@ export function hearingOf(nodes: readonly NodeView[]): Hearing {
   return Object.fromEntries(nodes.slice(1).map((node) => [node.name, heard(node)]));
 }
 
-const Input = v.object({ part: v.picklist(["document", "problems", "hearing"]) });
+const Input = v.object({ part: v.picklist(["document", "problems", "hearing", "forecast"]) });
 
 export const statusService: Service<v.InferOutput<typeof Input>> = {
   input: Input,
   forReaders: () => true,
-  async answer({ part }, context): Promise<StatusDocument | Problems | Hearing> {
+  async answer({ part }, context): Promise<StatusDocument | Problems | Hearing | JointForecast> {
     if (part === "hearing") return hearingOf(context.handle.status().nodes);
+    if (part === "forecast") return forecastForPeer(context);
     const looked = context.handle.look();
     await (part === "document" ? looked : Promise.race([looked, after(LOOK_MS, undefined, { ref: false })]));
     const status = statusDocument(context.handle.status());
@@ -57,13 +63,17 @@ export const statusService: Service<v.InferOutput<typeof Input>> = {
       return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
     return {
       ...own,
-      risks: risksIn(status.forecast).filter(
-        ({ cause, without }) => without !== status.node && (cause === "quorum" || cause === "fencing"),
-      ),
+      standpoint: context.handle.status().forecasts?.forecaster()?.standpoint,
       alerts: status.alerts?.filter((one) => isOfOneNode(one) || declarationOf(one).isShared) ?? [],
     };
   },
 };
+
+async function forecastForPeer(context: DaemonContext): Promise<JointForecast> {
+  const forecaster = await jointForecaster(context, LOOK_MS);
+  const { forecasts, replication } = context.handle.status();
+  return { forecast: forecaster && (await forecasts?.current(forecaster)), replication };
+}
 
 function lastFailures({ node, groups }: StatusDocument, { events }: DaemonContext): Problems["failures"] {
   const failed = events.after(0).entries.map(typed).filter(isResourceFailure);
@@ -105,12 +115,27 @@ export class ClusterWideStatus {
 
   constructor(private readonly context: DaemonContext) {}
 
-  async completed(own: () => Promise<StatusDocument>): Promise<StatusDocument> {
+  /** `looked`: the checks of this node for which the status waits. */
+  async completed(looked?: Promise<void>): Promise<StatusDocument> {
     const { self, nodes } = this.context.handle.status();
     const peers = nodes.filter(({ name, kind }) => kind === "normal" && name !== self);
-    const [status, ...answers] = await Promise.all([own(), ...peers.map(({ name }) => this.inTime(name))]);
+    const [, ...answers] = await Promise.all([looked, ...peers.map(({ name }) => this.inTime(name))]);
+    const joint = await this.forecast(answers.flatMap((one) => (one.ok ? (one.value.standpoint ?? []) : [])));
+    const status = statusDocument(this.context.handle.status(), joint);
     const value = { alerts: [], failures: lastFailures(status, this.context), drains: drainsIn(status) };
     return merged(status, [{ node: self, ok: true, value }, ...answers]);
+  }
+
+  private async forecast(told: readonly Standpoint[]): Promise<JointForecast> {
+    const { handle, call } = this.context;
+    const { forecasts } = handle.status();
+    const forecaster = forecasts?.forecaster(told);
+    if (forecaster?.betterPlaced !== undefined) {
+      const asked = call(forecaster.betterPlaced, "status", { part: "forecast" }, { timeoutMs: 4 * PEER_MS });
+      const answer = checked(await asked, PeerForecast);
+      if (answer.ok) return answer.value;
+    }
+    return { forecast: forecaster && (await forecasts?.current(forecaster)) };
   }
 
   private async inTime(node: string): Promise<NodeAnswer<Problems>> {
@@ -154,17 +179,8 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
     });
     return failures === undefined ? group : { ...group, failures };
   });
-  const told = groupBy(
-    [...problems.values()].flatMap(({ risks = [] }) => risks),
-    ({ group }) => group,
-  );
-  const forecast = status.forecast?.map(({ group, risks: own }) => {
-    const all = [...own, ...(told.get(group) ?? []).map(({ group: _group, ...risk }) => risk)];
-    const risks = [...groupBy(all, ({ without }) => without).values()].map(([first]) => first);
-    return { group, isSafe: risks.length === 0, risks };
-  });
   return {
-    ...withForecast(status, forecast),
+    ...status,
     alerts,
     groups: withDrains(groups, problems),
     unanswered: unansweredAmong(answers),

@@ -67,7 +67,7 @@ export class DaemonServices implements PeerAccess {
       await prepare?.(text, this.context, isRefused)?.catch(this.logFailure(name));
   }
 
-  async withPeers(own: () => Promise<StatusDocument>): Promise<StatusDocument> {
+  async withPeers(looked?: Promise<void>): Promise<StatusDocument | undefined> {
     try {
       const [module] = await Promise.all([import("./cluster-status.js"), this.loaded()]);
       this.status ??= new module.ClusterWideStatus(this.context);
@@ -75,7 +75,7 @@ export class DaemonServices implements PeerAccess {
       // The code is gone if another version was installed since the daemon started.
       this.logFailure("status")(error);
     }
-    return this.status?.completed(own) ?? own();
+    return this.status?.completed(looked);
   }
 
   route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer> {

@@ -3,11 +3,13 @@ import type { GroupForecast, Loss } from "@systole/core";
 import * as v from "valibot";
 import { groupBy } from "../../kit/group-by.js";
 import { namesText, type Risk, riskSentences } from "../status/forecast.js";
-import type { ForecastWatch } from "../status/forecast-watch.js";
 import type { Service } from "./service.js";
+import { jointForecaster } from "./standpoints.js";
 
 /** Each spare costs one placement. In a large cluster those that are not examined in this time are left to the status. */
 const SPARES_MS = 300;
+/** Enough to find out that a witness is silent. */
+const LOOK_MS = 2200;
 
 const Losses = v.pipe(
   v.array(
@@ -30,30 +32,38 @@ export interface Cost {
   readonly text: string;
 }
 
+/** Answers with a list of `Cost`. Null: the policy cannot tell. */
 export const forecastService: Service<readonly Loss[]> = {
   input: Losses,
   forReaders: () => true,
-  answer: (losses, { handle }) => costsOf(losses, handle.status().forecasts),
+  async answer(losses, context): Promise<unknown> {
+    const { self, forecasts } = context.handle.status();
+    const forecaster = await jointForecaster(context, LOOK_MS);
+    if (forecasts === undefined || forecaster === undefined) return null;
+    const peer = context.from === self ? forecaster.betterPlaced : undefined;
+    const answer =
+      peer === undefined
+        ? undefined
+        : await context.call(peer, "forecast", losses, { timeoutMs: 2 * LOOK_MS });
+    return answer?.ok === true ? answer.value : costsOf(losses, (all) => forecasts.after(forecaster, all));
+  },
 };
 
-/** Null: the policy cannot tell. */
-export async function costsOf(
+async function costsOf(
   losses: readonly Loss[],
-  forecasts: ForecastWatch | undefined,
-): Promise<readonly Cost[] | null> {
-  const asker = forecasts?.asker();
-  if (asker === undefined) return null;
+  forecastAfter: (losses: readonly Loss[]) => Promise<readonly GroupForecast[]>,
+): Promise<readonly Cost[]> {
   const untilMs = performance.now() + SPARES_MS;
   const taken = losses.map(({ name }) => name);
-  const after = await asker.after(losses);
+  const after = await forecastAfter(losses);
   const costs = directCosts(after, taken.join(" and "));
   // The quorum of the smaller cluster is another one, which `node delete` describes.
   if (losses.some(({ how }) => how === "deleted")) return costs;
   const served = new Set(after.flatMap(({ group, nodes }) => (nodes.length > 0 ? group : [])));
   for (const without of new Set(after.flatMap(({ nodes }) => nodes))) {
     const next = { how: "lost", name: without } as const;
-    const risks = stopped(await asker.after([...losses, next])).filter(({ group }) => served.has(group));
-    const known = risks.length === 0 ? [] : stopped(await asker.after([next]));
+    const risks = stopped(await forecastAfter([...losses, next])).filter(({ group }) => served.has(group));
+    const known = risks.length === 0 ? [] : stopped(await forecastAfter([next]));
     const added = risks.filter(
       ({ group, cause }) => !known.some((one) => one.group === group && one.cause === cause),
     );

@@ -1,10 +1,19 @@
 // Keeps the forecast of the status: the groups that would not be served if any one node or witness were lost. It is computed when a status asks for
-// it and the cluster has changed. A large cluster takes too long for that, so there the status gets the last one, and the next is made in slices.
-import { type Forecaster, type GroupForecast, type Loss, REPORT_PREFIX } from "@systole/core";
+// it and the cluster has changed. A large cluster takes too long for that, so there it is made in slices.
+import {
+  type Cluster,
+  type Forecaster,
+  type GroupForecast,
+  type Loss,
+  REPORT_PREFIX,
+  type Standpoint,
+} from "@systole/core";
 import type { Clock } from "@systole/core/ports";
 import type { Forecast, Risk } from "./forecast.js";
 
-/** @limit Commands: Groups times the square of the nodes, up to which a status waits for its forecast. The status shows the last one, which may be some seconds old. */
+/** @limit Commands: Time for which a status waits for the forecast of a large cluster that has changed. The status has none, and a later one shows it. */
+const WAIT_MS = 200;
+/** Groups times the square of the nodes, up to which a forecast is made in one piece. */
 const MAX_AT_ONCE = 300;
 const SLICE_MS = 4;
 /** The pause after each slice, which leaves the processor to a failover. */
@@ -12,56 +21,78 @@ const PAUSE_MS = 16;
 
 type Work<Result> = Generator<number, Result, undefined>;
 
+interface Made {
+  readonly basis: string;
+  readonly forecast: readonly Forecast[];
+}
+
 export class ForecastWatch {
   /** By peer: why the last tests of its fence devices have failed. */
   readonly fenceFailures = new Map<string, string>();
-  private last: { readonly basis: string; readonly forecast: readonly Forecast[] } | undefined;
-  private isWorking = false;
+  /** The last two, the later first: one with the standpoints of the peers and one without may be wanted in turns. */
+  private made: readonly Made[] = [];
+  private working: Promise<unknown> | undefined;
 
   constructor(
-    private readonly cluster: {
-      forecaster(fenceFailures: ReadonlyMap<string, string>): Forecaster | undefined;
-    },
+    private readonly cluster: Pick<Cluster, "forecaster">,
     private readonly clock: Pick<Clock, "nowMs" | "wakeAt">,
   ) {}
 
-  /** Undefined: the policy cannot tell, or the first one is not finished. */
-  current(): readonly Forecast[] | undefined {
-    if (this.isWorking) return this.last?.forecast;
-    const forecaster = this.cluster.forecaster(this.fenceFailures);
-    if (forecaster === undefined) return undefined;
+  /** Undefined: the policy cannot tell. */
+  forecaster(told: readonly Standpoint[] = []): Forecaster | undefined {
+    return this.cluster.forecaster(this.fenceFailures, told);
+  }
+
+  /** By what this node knows itself. In a large cluster it is the last one, until the next is finished. */
+  latest(): readonly Forecast[] | undefined {
+    if (this.working !== undefined) return this.made[0]?.forecast;
+    const forecaster = this.forecaster();
+    return forecaster && (this.finished(forecaster) ?? this.made[0]?.forecast);
+  }
+
+  /** Undefined: it is not finished in time. */
+  async current(forecaster: Forecaster): Promise<readonly Forecast[] | undefined> {
+    const forecast = this.finished(forecaster);
+    if (forecast !== undefined) return forecast;
+    await Promise.race([this.working, this.pause(WAIT_MS)]);
+    return this.finished(forecaster);
+  }
+
+  /** For a command. */
+  after(forecaster: Forecaster, losses: readonly Loss[]): Promise<readonly GroupForecast[]> {
+    return this.inSlices(forecaster.after(losses), 1);
+  }
+
+  /** Begins the forecast, unless it is known or another is being made. */
+  private finished(forecaster: Forecaster): readonly Forecast[] | undefined {
     // The reports of copies change with every commit.
     const basis = JSON.stringify(forecaster.basis(), (key, value: unknown) =>
       key.startsWith(REPORT_PREFIX) ? undefined : value,
     );
-    if (basis === this.last?.basis) return this.last.forecast;
-    const work = this.renew(forecaster, basis);
-    if (forecaster.served.size * forecaster.names.length ** 2 <= MAX_AT_ONCE) Array.from(work);
-    else void this.inSlices(work, PAUSE_MS).catch(() => (this.last = undefined));
-    return this.last?.forecast;
+    const known = (): Made | undefined => this.made.find((one) => one.basis === basis);
+    if (known() === undefined && this.working === undefined) {
+      const work = this.make(forecaster, basis);
+      if (forecaster.served.size * forecaster.names.length ** 2 <= MAX_AT_ONCE) Array.from(work);
+      else
+        this.working = this.inSlices(work, PAUSE_MS)
+          .catch(() => (this.made = []))
+          .finally(() => (this.working = undefined));
+    }
+    return known()?.forecast;
   }
 
-  /** For a command: asks about the cluster as it is now. Undefined: the policy cannot tell. */
-  asker(): { after(losses: readonly Loss[]): Promise<readonly GroupForecast[]> } | undefined {
-    const forecaster = this.cluster.forecaster(this.fenceFailures);
-    return forecaster && { after: (losses) => this.inSlices(forecaster.after(losses), 1) };
-  }
-
-  private *renew(forecaster: Forecaster, basis: string): Work<void> {
+  private *make(forecaster: Forecaster, basis: string): Work<void> {
     const served = [...forecaster.served].filter(([, nodes]) => nodes.length > 0);
     const risksOf = new Map(served.map(([group]) => [group, [] as Risk[]]));
-    this.isWorking = true;
-    try {
-      for (const name of forecaster.names)
-        for (const { group, hindrance, mayLose } of yield* forecaster.after([{ how: "lost", name }]))
-          if (hindrance !== undefined) risksOf.get(group)?.push({ without: name, ...hindrance, mayLose });
-    } finally {
-      this.isWorking = false;
-    }
-    this.last = {
-      basis,
-      forecast: [...risksOf].map(([group, risks]) => ({ group, isSafe: risks.length === 0, risks })),
-    };
+    for (const name of forecaster.names)
+      for (const { group, hindrance, mayLose } of yield* forecaster.after([{ how: "lost", name }]))
+        if (hindrance !== undefined) risksOf.get(group)?.push({ without: name, ...hindrance, mayLose });
+    const forecast = [...risksOf].map(([group, risks]) => ({ group, isSafe: risks.length === 0, risks }));
+    this.made = [{ basis, forecast }, ...this.made.slice(0, 1)];
+  }
+
+  private pause(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.wakeAt(this.clock.nowMs() + ms, resolve));
   }
 
   private async inSlices<Result>(work: Work<Result>, pauseMs: number): Promise<Result> {
@@ -70,7 +101,7 @@ export class ForecastWatch {
       const next = work.next();
       if (next.done === true) return next.value;
       if (clock.nowMs() < untilMs) continue;
-      await new Promise<void>((resolve) => void clock.wakeAt(clock.nowMs() + pauseMs, resolve));
+      await this.pause(pauseMs);
       untilMs = clock.nowMs() + SLICE_MS;
     }
   }

@@ -29,7 +29,15 @@ it("names the groups that no node would take over, as a problem only while there
 
 it("keeps a forecast until a fact changes, such as the test of a fence device", () => {
   const forecasts = forecastsOf({ ...PAIR, around: "fencing" });
-  expect(forecasts.current()).toBe(forecasts.current());
+  expect(forecasts.latest()).toBe(forecasts.latest());
   forecasts.fenceFailures.set("alpha", "bravo cannot fence alpha");
-  expect(forecasts.current()?.[0]?.risks).toMatchObject([{ without: "alpha", cause: "fencing" }]);
+  expect(forecasts.latest()?.[0]?.risks).toMatchObject([{ without: "alpha", cause: "fencing" }]);
+});
+
+it("knows of a fence for which only a peer waits", async () => {
+  const forecasts = forecastsOf({ ...PAIR, nodes: ["alpha", "bravo", "charlie"], around: "fencing" });
+  const ofBravo = { ...forecasts.forecaster()!.standpoint, node: "bravo", unfenced: ["charlie"] };
+  expect(forecasts.latest()?.[0]?.risks).toEqual([]);
+  const joint = await forecasts.current(forecasts.forecaster([ofBravo])!);
+  expect(joint?.[0]?.risks).toMatchObject([{ without: "alpha", why: "charlie must be fenced first" }]);
 });

@@ -1,16 +1,26 @@
 // The forecast in the status, and its sentences.
 import { groupBy } from "../../kit/group-by.js";
 import { replicationBehind } from "./replication.js";
+import type { Replication } from "./replication-schema.js";
 import type { StatusDocument } from "./status-schema.js";
 
 export type Forecast = NonNullable<StatusDocument["forecast"]>[number];
 export type Risk = Forecast["risks"][number];
 export type GroupRisk = Risk & { readonly group: string };
 
+/** The forecast for which the peers were asked too. */
+export interface JointForecast {
+  readonly forecast?: readonly Forecast[] | undefined;
+  /** Set if it is that of a peer, which hears copies that this node does not. */
+  readonly replication?:
+    | readonly Pick<Replication, "resource" | "primary" | "isFailoverSafe" | "why">[]
+    | undefined;
+}
+
 /** A failover is safe only if the forecast says so of the replicated group, and of those that run with its primary. */
 export function withForecast<Status extends Pick<StatusDocument, "replication">>(
   status: Status,
-  all: readonly Forecast[] | undefined,
+  { forecast: all, replication: ofPeer }: JointForecast,
 ): Status & Pick<StatusDocument, "forecast"> {
   if (all === undefined) return status;
   // Placement counts a copy as promoted before its server is the primary.
@@ -18,7 +28,12 @@ export function withForecast<Status extends Pick<StatusDocument, "replication">>
     const behind = replicationBehind(group, status);
     return behind === undefined || behind.primary !== undefined;
   });
-  const replication = status.replication?.map((one) => {
+  const replication = status.replication?.map((own) => {
+    const told = ofPeer?.find(
+      ({ resource, primary }) => resource === own.resource && primary === own.primary,
+    );
+    const one =
+      told?.primary === undefined ? own : { ...own, isFailoverSafe: told.isFailoverSafe, why: told.why };
     const groups = [one.group, ...one.boundGroups];
     const risk = risksIn(forecast).find(
       ({ group, without }) => without === one.primary && groups.includes(group),

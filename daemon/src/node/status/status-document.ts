@@ -16,14 +16,14 @@ import { declared } from "../../kit/schemas.js";
 import type { LateBeats } from "../journal/journal-watcher.js";
 import { alertsOf } from "./alerts.js";
 import type { FullDisk } from "./asked-checks.js";
-import { withForecast } from "./forecast.js";
+import { type JointForecast, withForecast } from "./forecast.js";
 import type { ForecastWatch } from "./forecast-watch.js";
 import { whyUnsettled, withRealRoles } from "./replication.js";
 import type { Replication } from "./replication-schema.js";
 import { type Alert, StatusDocument } from "./status-schema.js";
 
 /** Returns the document for the present state. */
-export function statusDocument(status: ClusterStatus): StatusDocument {
+export function statusDocument(status: ClusterStatus, joint?: JointForecast): StatusDocument {
   const { policy, keys, operations } = status;
   const unsettled = policy.stable ? whyUnsettled(status) : undefined;
   const seen = declared(StatusDocument, {
@@ -50,7 +50,10 @@ export function statusDocument(status: ClusterStatus): StatusDocument {
     problems: [...(status.problems ?? []), ...suspendedRequests(policy)],
     counters: status.counters,
   });
-  const situation = withForecast({ ...seen, groups: withRealRoles(seen) }, status.forecasts?.current());
+  const situation = withForecast(
+    { ...seen, groups: withRealRoles(seen) },
+    joint ?? { forecast: status.forecasts?.latest() },
+  );
   const { schemaVersion, node, stable, why, ...rest } = situation;
   return { schemaVersion, node, stable, why, alerts: alertsOf(situation, status.alerts), ...rest };
 }

@@ -271,7 +271,7 @@ export const Alert = v.object({
 });
 export type Alert = v.InferOutput<typeof Alert>;
 
-export const Risk = v.object({
+const Risk = v.object({
   without: described(v.string(), "the node or witness after whose loss no node would serve the group"),
   cause: described(
     v.string(),
@@ -281,7 +281,7 @@ export const Risk = v.object({
   mayLose: optional(v.string(), "the commits that only that node may have"),
 });
 
-const Forecast = v.object({
+export const Forecast = v.object({
   group: v.string(),
   isSafe: described(
     v.boolean(),
@@ -308,7 +308,7 @@ const Status = v.object({
   ),
   forecast: optional(
     v.array(Forecast),
-    "for each group that is served; absent: the daemon cannot tell, as beside heartbeat",
+    "for each group that is served; absent: the daemon cannot tell, as beside heartbeat, or has not finished",
   ),
   unanswered: optional(
     v.array(

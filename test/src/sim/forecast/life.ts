@@ -1,5 +1,6 @@
 // A life that holds the forecast to its word. Faults and commands leave the cluster in some state. Then those faults end that no node can know of,
-// such as an agent that would fail, and a trial follows. Dead nodes, modes, bans, obstacles, full disks and the state of the witness stay.
+// such as an agent that would fail, and a trial follows. Dead nodes, modes, bans, obstacles, full disks and the state of the witness stay,
+// and one way through the network may be cut.
 import type { Loss } from "@systole/core/engine";
 import { errorText, type RecordChange } from "@systole/core/ports";
 import {
@@ -45,15 +46,14 @@ const MAX_NODES = 5;
 /** Time for the operations of agents that hang, and for the next monitor. */
 const SETTLE_MS = 12_000;
 
-/** `asksAnyNode`: also one that does not know of a fence for which another waits. */
-export function forecastLife(seed: number, asksAnyNode = false) {
+export function forecastLife(seed: number) {
   const life = new ForecastLife(seed);
   const { cluster } = life.setting;
   const complaints = new Complaints();
   try {
     for (let trial = 0; trial < TRIALS && complaints.list().length === 0; trial += 1) {
       life.disturb();
-      for (const what of life.trial(asksAnyNode)) complaints.add("forecast", cluster.nowMs, what);
+      for (const what of life.trial()) complaints.add("forecast", cluster.nowMs, what);
     }
   } catch (error) {
     complaints.add("halt", cluster.nowMs, errorText(error));
@@ -82,9 +82,11 @@ class ForecastLife {
   readonly story: string[] = [];
   readonly counts = new Map<string, number>();
   private readonly random: Random;
+  private readonly ofCuts: Random;
 
   constructor(seed: number) {
     this.random = new Random(seed);
+    this.ofCuts = new Random(seed + 1);
     const kind = KINDS[seed % KINDS.length];
     const { heartbeats: _, ...scene } = lifeOfSeed(
       seed,
@@ -108,13 +110,7 @@ class ForecastLife {
         obstacles,
       };
     } else {
-      // That further quorum does not tell the engine how it counts.
-      const hasFurtherQuorum = scene.special?.includes("majority-too") === true;
-      this.scene = {
-        ...scene,
-        nodes: scene.nodes.slice(0, MAX_NODES),
-        ...(hasFurtherQuorum && { special: [] }),
-      };
+      this.scene = { ...scene, nodes: scene.nodes.slice(0, MAX_NODES) };
       this.setting = { ...clusterOf(this.scene, seed, AUTHENTICATOR), deadMs: scene.deadMs, obstacles };
       for (const name of this.scene.nodes) this.setting.cluster.start(name);
       this.setting.cluster.run(2 * scene.deadMs);
@@ -139,19 +135,23 @@ class ForecastLife {
   }
 
   /** Returns what the forecast got wrong. */
-  trial(asksAnyNode: boolean): readonly string[] {
+  trial(): readonly string[] {
     const { random, setting } = this;
     if (!this.settle()) return [];
-    const silence = checkWitness(setting);
-    // A witness that grants nothing yet is a reason for an alarm that ends by itself.
-    if ((silence !== undefined && setting.witness?.away === false) || living(setting).length === 0) return [];
-    const anyNode = random.pick(living(setting));
-    // Only a node itself knows that it waits for a fence. `systole status` adds that risk from its peers.
-    const asked =
-      living(setting).find(({ engine }) => !asksAnyNode && engine.view().fencing !== undefined) ?? anyNode;
+    const silences = checkWitness(setting);
+    // That is a reason for an alarm that ends by itself.
+    if ([...silences.values()].includes("it grants nothing yet") || living(setting).length === 0) return [];
+    const asked = random.pick(living(setting));
     const [loss, before] = [this.lossFor(asked.name), served(setting)];
-    const forecast = forecastOn(asked, loss, silence).filter(
-      ({ group, servedBy }) => servedBy.length > 0 && before.includes(group),
+    // A node that reaches no other cannot tell whether they live, so it must raise an alarm.
+    const { network } = setting.cluster;
+    const others = living(setting).flatMap(({ name }) => (name === asked.name ? [] : name));
+    const isBlind =
+      others.length > 0 &&
+      !others.some((name) => network.reaches(name, asked.name) && network.reaches(asked.name, name));
+    const forecast = forecastOn(setting, asked.name, loss, silences).filter(
+      ({ group, servedBy, hindrance }) =>
+        servedBy.length > 0 && before.includes(group) && !(isBlind && hindrance),
     );
     if (forecast.length === 0) return [];
     this.note("question", { to: asked.name, loss, forecast });
@@ -182,12 +182,23 @@ class ForecastLife {
         obstacles: resource === undefined ? [] : [[resource, "no link"]],
       });
     }
+    this.cutPath();
     if (this.random.chance(0.7)) checkWitness(setting);
     cluster.run(Math.max(SETTLE_MS, 4 * deadMs) + this.random.below(deadMs));
     // A forecast does not look ahead to the end of a ban.
     return living(setting).every(({ engine }) =>
       engine.view().record?.wishes.every(({ forMs }) => forMs === undefined),
     );
+  }
+
+  /** In some trials two nodes do not reach each other, or one does not reach the witness. */
+  private cutPath(): void {
+    const { ofCuts: random, setting } = this;
+    const ends = [...living(setting).map(({ name }) => name), ...(setting.witness ? ["witness"] : [])];
+    if (ends.length < 3 || !random.chance(0.4)) return;
+    const from = random.pick(ends);
+    const to = random.pick(ends.filter((name) => name !== from));
+    this.apply(random.chance(0.5) ? { kind: "half-cut", from, to } : { kind: "cut", left: from, right: to });
   }
 
   private lossFor(asked: string): Loss {

@@ -19,22 +19,45 @@ export function living({ cluster }: Stage): readonly SimNode[] {
   return [...cluster.nodes.values()].filter(({ alive, frozen }) => alive && !frozen);
 }
 
-/** What each daemon does for a status, and once a minute. Returns why the quorum does not answer. */
-export function checkWitness({ cluster, witness, deadMs }: Omit<Setting, "obstacles">): string | undefined {
-  if (witness === undefined) return undefined;
-  const [silence] = living({ cluster, witness }).map((node) => {
+/** What each daemon does for a status, and once a minute. Returns by node why the quorum does not answer. */
+export function checkWitness({
+  cluster,
+  witness,
+  deadMs,
+}: Omit<Setting, "obstacles">): ReadonlyMap<string, string> {
+  const silences = new Map<string, string>();
+  if (witness === undefined) return silences;
+  for (const node of living({ cluster, witness })) {
     witness.vote(node.name, {}, (answer) =>
       cluster.offer(node, checkedWitness("witness", answer as Parameters<typeof checkedWitness>[1])),
     );
-    return witness.check(node.name);
-  });
-  cluster.run(witness.away ? deadMs + 100 : 100);
-  return silence;
+    const silence = witness.check(node.name);
+    if (silence !== undefined) silences.set(node.name, silence);
+  }
+  cluster.run(silences.size > 0 ? deadMs + 100 : 100);
+  return silences;
 }
 
-export function forecastOn(node: SimNode, loss: Loss, silence?: string): readonly GroupForecast[] {
-  const picture = node.engine.picture?.({ silence });
-  const work = picture && new Forecaster(picture).after([loss]);
+/** As the service `forecast` of the daemon on `asked`. */
+export function forecastOn(
+  { cluster }: Pick<Stage, "cluster">,
+  asked: string,
+  loss: Loss,
+  silences?: ReadonlyMap<string, string>,
+): readonly GroupForecast[] {
+  const pictureOf = (node: string) => {
+    const { engine } = cluster.node(node);
+    const [voting = {}] = engine.picture?.({})?.quorum.votings ?? [];
+    // The majority that some scenes have besides is not known to the engine.
+    const votings = [...cluster.plan.quorums.keys()].map((_, index) => (index === 0 ? voting : {}));
+    return engine.picture?.({ votings, silence: silences?.get(node) });
+  };
+  const forecasterOn = (node: string): Forecaster | undefined => {
+    const picture = pictureOf(node);
+    const told = picture?.standpoint.present.flatMap((peer) => pictureOf(peer)?.standpoint ?? []);
+    return picture && new Forecaster(picture, undefined, told);
+  };
+  const work = forecasterOn(forecasterOn(asked)?.betterPlaced ?? asked)?.after([loss]);
   for (let next = work?.next(); next !== undefined; next = work?.next())
     if (next.done === true) return next.value;
   return [];
