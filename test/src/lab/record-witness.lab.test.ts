@@ -110,4 +110,15 @@ describeInLab("the record of two nodes", () => {
     await untilHealthy();
     expect(await passThroughWitness("bravo", "alpha", "only-bravo")).toBe("only-bravo");
   });
+
+  it("warns of a file without the witness", async () => {
+    const text = lab
+      .node("alpha")
+      .read(YAML_FILE)
+      .replace(/tieBreaker:\s*(\{[^}]*\}|quorum: witness)/, "tieBreaker: lowest");
+    lab.node("alpha").write([{ path: YAML_FILE, text }]);
+    expect((await lab.run("alpha", "plan")).stderr).toContain(
+      "the cluster loses a voter. Two nodes have no majority",
+    );
+  });
 });

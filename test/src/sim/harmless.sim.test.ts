@@ -20,7 +20,9 @@ const whatRuns = ({ nodes }: SimulatedCluster): string =>
   [...nodes.values()].map((node) => `${node.name}: ${[...node.running]} ${[...node.promoted]}`).join("; ");
 
 function stableCluster(seed: number) {
-  const { scene, seed: lifeSeed } = lifeOfSeed(seed, AUTHENTICATOR, "init");
+  const { scene: drawn, seed: lifeSeed } = lifeOfSeed(seed, AUTHENTICATOR, "init");
+  // The preset `fast` has no address guard and permits no witness, which the simulator gives it.
+  const scene = drawn.deadMs === 100 ? { ...drawn, keepaliveMs: 500, deadMs: 5000 } : drawn;
   const { cluster, witness } = clusterOf(scene, lifeSeed, AUTHENTICATOR);
   for (const name of scene.nodes) cluster.start(name);
   cluster.run(4 * scene.deadMs);

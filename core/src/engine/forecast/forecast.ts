@@ -117,7 +117,10 @@ export class Forecaster {
       if (known !== undefined) return known;
       const servedBy = this.served.get(group) ?? [];
       const { nodes: all = [], hindrance: unplaced, needs = [] } = placed.get(group) ?? {};
-      const nodes = all.filter((node) => !noStartOn.has(node) || servedBy.includes(node));
+      // Without a quorum nothing is placed anew.
+      const frozen = servedBy.filter((node) => noStartOn.get(node)?.cause === "quorum");
+      const nodes =
+        frozen.length > 0 ? frozen : all.filter((node) => !noStartOn.has(node) || servedBy.includes(node));
       // The promotion of a group may need a group that starts after its copies.
       forecasts.set(group, { group, servedBy, nodes });
       const lost = copies.find((one) => one.group === group && one.nodes.length === 0);

@@ -126,7 +126,7 @@ function answerTo(
   left: readonly string[],
   members: readonly string[],
   gone: readonly string[],
-  { votings, roll, silence, pinged }: Side,
+  { votings, roll, silence, pinged, leaseHolder }: Side,
 ): QuorumVerdict {
   if (votings.length === 0) return { verdict: verdictOfPings(pinged, "none"), why: "no ping node answers" };
   const lack = `${left.join(", ")} would have no quorum`;
@@ -135,6 +135,8 @@ function answerTo(
     gone.includes(name) ||
     Object.keys(roll.voters).some((id) => nameOfVoter(id) === name);
   const ofService = (witnesses: readonly string[] = []): QuorumVerdict => {
+    if (leaseHolder !== undefined && ![...left, ...gone].includes(leaseHolder))
+      return { verdict: "denied", why: `${lack}: ${leaseHolder} has the lease` };
     const silent = witnesses.filter((name) => gone.includes(name) || roll.silent.includes(name));
     // The check of a quorum fails with any one of its witnesses, but a majority of them is enough.
     const failure = witnesses.length > 1 ? undefined : silence;

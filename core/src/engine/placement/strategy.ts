@@ -20,6 +20,7 @@ import type { Picture } from "../forecast/forecast.js";
 import type { Placer } from "../forecast/outlook.js";
 import type { RecordFacts } from "../isolation/isolation.js";
 import { LIMITS } from "../limits.js";
+import { isLive } from "../nodes.js";
 import type { Director } from "../ownership/director.js";
 import { GroupClaim } from "../ownership/group-claim.js";
 import { isReached, type World } from "../ownership/world.js";
@@ -154,7 +155,11 @@ export abstract class PlacementStrategy implements RecordFacts {
     world: World,
     standpoint: Omit<Picture["standpoint"], "node" | "present" | "roll">,
   ): Omit<Picture, "quorum" | "views"> {
-    const [present, roll] = [[world.self, ...reachedAmong(world.peers)], this.keeper.roll()];
+    // A peer without a quorum of its own still counts for that of this node.
+    const peers = world.peers.flatMap((peer) =>
+      isLive(peer) && peer.deafFromMs === undefined ? peer.name : [],
+    );
+    const [present, roll] = [[world.self, ...peers], this.keeper.roll()];
     return {
       standpoint: { ...standpoint, node: world.self, present, roll },
       rules: this.rules,

@@ -219,7 +219,7 @@ export class ByConsensus {
       const { report } = witness ?? node ?? {};
       if (report === undefined) return `${name} is not heard`;
       if (witness === undefined && name !== around.self && !around.situation.reached.includes(name))
-        return `${name} does not hear ${around.self}`;
+        return `${name} is cut off from ${around.self}`;
       return report.id === id ? undefined : `${name} has lost its state`;
     };
     const silent = replica.witnesses.all.flatMap(({ name }) => {

@@ -35,7 +35,7 @@ export async function plan(
   { json, ...options }: PlanOptions,
   terminal: Terminal,
 ): Promise<number> {
-  const planned = await askPlan(file, options);
+  const planned = await askPlan(file, options, terminal);
   if ("refused" in planned) {
     terminal.err.write(`systole plan: ${sanitize(planned.refused)}\n`);
     return planned.exitCode;
@@ -61,6 +61,7 @@ interface Refusal {
 async function askPlan(
   file: string | GivenFile | undefined,
   options: PlanOptions,
+  { err }: Terminal,
 ): Promise<Planned | Refusal> {
   const given = typeof file === "string" ? givenFile(file) : file;
   if (typeof given === "string") return { refused: given, exitCode: EXIT_CODES.notConfigured };
@@ -73,6 +74,8 @@ async function askPlan(
     typeof whole === "string" || hasErrors(answer.plan.problems)
       ? undefined
       : await (await loadApplySettings()).planSettings(whole, options);
+  const warning = settings && (await (await import("./lost-voters.js")).lostVotersText(settings));
+  if (warning !== undefined) err.write(`warning: ${sanitize(warning)}\n`);
   return { document: answer.plan, shown: withSettings(answer.plan, settings), settings, given };
 }
 
@@ -95,7 +98,7 @@ export async function apply(
   terminal: Terminal,
 ): Promise<number> {
   const command = options.isRollback === true ? "config rollback" : "apply";
-  const planned = await askPlan(file, options);
+  const planned = await askPlan(file, options, terminal);
   if ("refused" in planned) {
     await printResult(command, async () => ({ ok: false, reason: planned.refused }), options, terminal);
     return planned.exitCode;

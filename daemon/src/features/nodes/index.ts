@@ -30,3 +30,4 @@ export const loadFounding = async () => ({
 });
 
 export const loadCopies = () => import("./copies.js");
+export const loadQuorumSentence = () => import("./quorum-sentence.js");

@@ -42,6 +42,13 @@ describe("an order for a copy", () => {
     );
   });
 
+  it("recommends no copy while one cannot be compared", () => {
+    const scene: Scene = { ...LOST, copies: { ...LOST.copies, alpha: { state: "blocked" } } };
+    const text = lossesOf(on("bravo", scene)[0]).join("\n");
+    expect(text).toContain("data on alpha cannot be compared");
+    expect(text).not.toContain("furthest");
+  });
+
   it("copies only from a primary to a standby", () => {
     expect(whyNotCopied(on("bravo")[0])).toBeUndefined();
     expect(whyNotCopied(on("alpha")[0])).toContain("alpha has the primary");

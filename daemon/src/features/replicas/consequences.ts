@@ -57,24 +57,32 @@ export function mayLoseOf({ replication: { mayLose }, copy, isDisabled }: Target
 export function lossesOf(target: Target): readonly string[] {
   const [{ group, copies }, { node, position, latestWriteMs }] = [target.replication, target.copy];
   const missing = copies.flatMap((one) => (one.state === "unknown" ? one.node : []));
+  const blocked = copies.flatMap((one) => (one.state === "blocked" ? one.node : []));
+  const kept = blocked.filter((one) => one !== node).join(" and ");
   const [best] = copies
     .filter((one) => one.position !== undefined)
     .toSorted((one, other) => (other.position ?? 0) - (one.position ?? 0));
   const aheadBytes = (best?.position ?? 0) - (position ?? 0);
   const furthest =
     aheadBytes > 0
-      ? `${best?.node} is furthest ahead${position === undefined ? "" : `, by ${bytesText(aheadBytes)}`}; promote that one to lose less`
+      ? `${best?.node} is furthest ahead, by ${bytesText(aheadBytes)}; promote that one to lose less`
       : `${node} is furthest ahead`;
   return [
     `Promoting ${group} on ${node} may lose ${mayLoseOf(target)}.`,
     ...(latestWriteMs === undefined ? [] : [`Its last commit is of ${momentText(latestWriteMs)}.`]),
-    ...(best === undefined ? [] : [`Of the copies that answer, ${furthest}.`]),
+    ...blocked.map(
+      (one) =>
+        `The data on ${one} cannot be compared with the others, and may have writes that no other copy has.`,
+    ),
+    ...(best === undefined || position === undefined || blocked.length > 0
+      ? []
+      : [`Of the copies that answer, ${furthest}.`]),
     ...(missing.length === 0
       ? []
       : [
           `Make sure that ${missing.join(" and ")} ${missing.length > 1 ? "are" : "is"} off: a primary that still runs there accepts writes that are lost too.`,
         ]),
-    `All other copies are replaced with that of ${node}.`,
+    `All other copies are replaced with that of ${node}${kept && `; that on ${kept} only by \`systole recopy\``}.`,
   ];
 }
 

@@ -169,7 +169,11 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
   const shown = new Set(alerts.map(identity));
   for (const [node, found] of problems)
     for (const alert of found.alerts) {
-      if (!shown.has(identity(alert))) alerts.push({ ...alert, node, text: `on ${node}: ${alert.text}` });
+      // The nodes that it would delete may serve.
+      const isMisled = status.isolation?.serves === true && alert.advice?.includes("node delete") === true;
+      const advice = isMisled && { advice: `repair the network between ${node} and the other nodes` };
+      if (!shown.has(identity(alert)))
+        alerts.push({ ...alert, ...advice, node, text: `on ${node}: ${alert.text}` });
       shown.add(identity(alert));
     }
   const groups = status.groups.map((group) => {

@@ -1,3 +1,4 @@
+import type { Forecaster } from "@systole/core";
 import { expect, it } from "vitest";
 import { sampleStatus } from "../../testkit/fake-cluster.js";
 import { forecastsOf } from "../../testkit/forecasts.js";
@@ -36,8 +37,12 @@ it("keeps a forecast until a fact changes, such as the test of a fence device", 
 
 it("knows of a fence for which only a peer waits", async () => {
   const forecasts = forecastsOf({ ...PAIR, nodes: ["alpha", "bravo", "charlie"], around: "fencing" });
-  const ofBravo = { ...forecasts.forecaster()!.standpoint, node: "bravo", unfenced: ["charlie"] };
+  const ofBravo = {
+    ...(forecasts.forecaster() as Forecaster).standpoint,
+    node: "bravo",
+    unfenced: ["charlie"],
+  };
   expect(forecasts.latest()?.[0]?.risks).toEqual([]);
-  const joint = await forecasts.current(forecasts.forecaster([ofBravo])!);
+  const joint = await forecasts.current(forecasts.forecaster([ofBravo]) as Forecaster);
   expect(joint?.[0]?.risks).toMatchObject([{ without: "alpha", why: "charlie must be fenced first" }]);
 });

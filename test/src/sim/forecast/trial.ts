@@ -14,6 +14,8 @@ export interface Setting extends Stage {
 export const DEATHS = ["power-off", "freeze", "isolate", "kill", "hang"] as const;
 /** Longer than the lease of a witness, and than the wait for a watchdog after it. */
 const TAKEOVER_DEADTIMES = 16;
+/** A node whose own lease had a gap assumes the longest timeout of a watchdog. */
+const COUNTDOWN_MS = 120_000;
 
 export function living({ cluster }: Stage): readonly SimNode[] {
   return [...cluster.nodes.values()].filter(({ alive, frozen }) => alive && !frozen);
@@ -112,6 +114,12 @@ export function wrongAmong(
   let wrong: readonly GroupForecast[] = [];
   for (let round = 0, good = 0; round < TAKEOVER_DEADTIMES && good < enough; round += 1) {
     setting.cluster.run(setting.deadMs);
+    const cases = living(setting).flatMap(({ engine }) => engine.view().fencing ?? []);
+    const leftMs = Math.max(
+      0,
+      ...cases.map(({ phase, nextInMs = 0 }) => (phase === "under-way" ? nextInMs : 0)),
+    );
+    if (round === TAKEOVER_DEADTIMES - 4) setting.cluster.run(Math.min(leftMs, COUNTDOWN_MS));
     const now = served(setting, lost);
     wrong = certain.filter(({ group, nodes }) => now.includes(group) !== nodes.length > 0);
     good = wrong.length === 0 ? good + 1 : 0;

@@ -1,0 +1,43 @@
+// Warns of a file that takes a witness, etcd or the arbiter out of the cluster.
+import type { ClusterModel } from "@systole/core";
+import { readConfig } from "../../node/config/read-config.js";
+import { valueAt } from "../../node/reconfigure/merge-configurations.js";
+import type { SettingsPlan } from "../jobs/index.js";
+import { loadQuorumSentence } from "../nodes/index.js";
+
+/** Undefined: the file keeps them all. */
+export async function lostVotersText({
+  file,
+  running,
+  status,
+  changes,
+}: SettingsPlan): Promise<string | undefined> {
+  if (changes.length === 0) return undefined;
+  const modelOf = async (text: string): Promise<ClusterModel | undefined> =>
+    (await readConfig({ haDirectory: running.haDir, node: status.node, systoleYaml: { ...file, text } }))
+      .draft;
+  const [before, after] = [await modelOf(running.text), await modelOf(file.text)];
+  if (before === undefined || after === undefined || outsideVoters(after) >= outsideVoters(before))
+    return undefined;
+  const { failoverSentence, quorumSentence } = await loadQuorumSentence();
+  const ofDatabase =
+    status.replication === undefined ? "" : failoverSentence(after, outsideVoters(after) > 0);
+  const sentences = ofDatabase.includes(quorumSentence(after))
+    ? ofDatabase
+    : `${quorumSentence(after)} ${ofDatabase}`;
+  return `the cluster loses a voter. ${sentences.trim()}`;
+}
+
+function outsideVoters({ plugins, providers, arbiter }: ClusterModel): number {
+  const inUse = [
+    providers.quorums,
+    plugins.map((plugin) => valueAt(plugin, ["with", "tieBreaker", "quorum"])),
+  ].flat();
+  const services = plugins.filter(({ use }) =>
+    ["witness", "etcd"].some((name) => use.endsWith(`quorum-${name}`) && inUse.includes(name)),
+  );
+  return (
+    services.flatMap((plugin) => valueAt(plugin, ["with", "witnesses"]) ?? plugin).length +
+    Number(arbiter !== undefined)
+  );
+}
