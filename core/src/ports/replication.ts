@@ -10,6 +10,8 @@ export interface CopySource {
   readonly self: string;
   /** Changes with each promotion. */
   readonly term: number;
+  /** For a rewind or copy: the `port` of the primary. */
+  readonly port?: number | undefined;
 }
 
 /** The primary acknowledges a write only when `count` of `nodes` have it on disk. Both are 0 if it waits for none. See `CopySource.self` for the names. */
@@ -23,6 +25,10 @@ export interface CopyState {
   readonly server: "stopped" | "starting" | "running" | "silent" | "unmanaged";
   /** The id of its main process, unless `stopped`. */
   readonly pid?: number;
+  /** The port on which its server listens. */
+  readonly port?: number;
+  /** With `running`: see `ReplicatingAgent.keepDormant`. */
+  readonly isDormant?: boolean;
   /** With `stopped`: why it has ended. With `starting` or `silent`: what it says or does. */
   readonly reason?: string;
   /** The same in all copies of one database. Absent: there is no complete data. */
@@ -61,6 +67,16 @@ export interface CopyState {
   readonly obstacle?: string;
   /** What takes effect only when the server is restarted, such as a setting or a new version. */
   readonly restartFor?: string;
+  /** A fault that another primary would not mend, such as an archive that takes no log, as a sentence. */
+  readonly trouble?: string;
+  /** Of a primary: a short text for the `upkeep` of its standbys, which is called whenever it changes. */
+  readonly notice?: string;
+  /** Of a standby: what its primary has and it has not, such as a library. It is then promoted only as a last resort. */
+  readonly lacks?: string;
+  /** The names of the outside consumers of the log that this copy could serve as the primary. */
+  readonly subscribers?: readonly string[];
+  /** Of a primary: the data that no standby gets. */
+  readonly unreplicated?: string;
 }
 
 /**
@@ -72,8 +88,15 @@ export interface CopyState {
 export interface ReplicatingAgent extends ResourceAgent {
   /** Asked at least every second, so it must be cheap. Returns within a few seconds. */
   inspect(resource: ResourceSpec, signal: AbortSignal): Promise<CopyState>;
-  /** Prepares the data of a stopped server to be the first copy, or the only one that counts from now on. */
-  found(resource: ResourceSpec, signal: AbortSignal): Promise<void>;
+  /** Prepares the data of a stopped server to be the first copy, or, if `isForced`, the only one that counts from now on. */
+  found(resource: ResourceSpec, signal: AbortSignal, isForced?: boolean): Promise<void>;
+  /**
+   * Tried in place of `start` while no other copy stands for election, for a former primary that would lose something as a standby. True: it stays
+   * stopped, and is described as a drained standby. `lead` then starts it as the primary, and `start` or a source as a standby.
+   */
+  keepDormant?(resource: ResourceSpec, signal: AbortSignal): Promise<boolean>;
+  /** Stops a primary in order, and starts it as the primary with the same confirmers. */
+  restart?(resource: ResourceSpec, signal: AbortSignal): Promise<void>;
   /** Makes a standby stream from `source`, which may be a standby too, or from none. */
   follow(resource: ResourceSpec, source: CopySource | undefined, signal: AbortSignal): Promise<void>;
   /** Makes a drained standby the primary. `confirmers` are in force before its first write. */
@@ -88,7 +111,12 @@ export interface ReplicatingAgent extends ResourceAgent {
   /** Replaces the data with that of the primary `source`, and keeps used data if there is room. An abort is as for `rewind`. */
   copy(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void>;
   /** Called every few seconds while the server runs, for work such as keeping the log that the other nodes still need. */
-  upkeep?(resource: ResourceSpec, others: readonly string[], signal: AbortSignal): Promise<void>;
+  upkeep?(
+    resource: ResourceSpec,
+    others: readonly string[],
+    signal: AbortSignal,
+    notice?: string,
+  ): Promise<void>;
 }
 
 /**
@@ -128,8 +156,13 @@ export interface ReplicaView {
   readonly isCurrent: boolean;
   /** It could be promoted now without a loss. */
   readonly mayLead: boolean;
+  /** These are as in `CopyState`. */
   readonly obstacle?: string;
   readonly restartFor?: string;
+  readonly trouble?: string;
+  readonly lacks?: string;
+  readonly subscribers?: readonly string[];
+  readonly unreplicated?: string;
 }
 
 /** All copies of a replicated resource, as this node knows them. */

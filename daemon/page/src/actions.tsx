@@ -163,7 +163,7 @@ function linesOf(steps: NonNullable<Preview["steps"]>): readonly { what: string;
   });
 }
 
-function Plan({ steps, refused, unserved = [] }: Preview): VNode {
+function Plan({ steps, refused, unserved = [], costs = [] }: Preview): VNode {
   const [shown, more] = useFirst(linesOf(steps ?? []), 12);
   if (refused !== undefined)
     return (
@@ -177,6 +177,7 @@ function Plan({ steps, refused, unserved = [] }: Preview): VNode {
   return (
     <>
       {unserved.length > 0 && <p class="note bad">Afterwards no node serves {unserved.join(", ")}.</p>}
+      {costs.length > 0 && <p class="note bad">This would {costs.join(", and ")}.</p>}
       <ol class="plan">
         {shown.map(({ what, why }, index) => (
           <li key={index}>

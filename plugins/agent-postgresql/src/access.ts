@@ -32,6 +32,20 @@ export async function prepareAccess(here: Installation, signal: AbortSignal): Pr
   await Promise.all(SETTINGS.map(prepare));
 }
 
+/** Those outside the directories of the configuration and the data. The account names them, so root may copy only its `own`. */
+export async function accessFilesElsewhere(
+  here: Installation,
+  signal: AbortSignal,
+): Promise<Record<"own" | "withheld", string[]>> {
+  const [{ account, paths }, found] = [here, { own: [] as string[], withheld: [] as string[] }];
+  for (const setting of SETTINGS) {
+    const path = await configured(here, setting, signal).catch(() => undefined);
+    if (path === undefined || [paths.config, paths.data].some((one) => path.startsWith(`${one}/`))) continue;
+    found[(await account.stat(path))?.uid === (await account.uid()) ? "own" : "withheld"].push(path);
+  }
+  return found;
+}
+
 /** The settings that make a server read the copies. */
 export async function accessSettings(here: Installation): Promise<readonly (readonly [string, string])[]> {
   return (await copiesOf(here)).map(([setting]) => [setting, copyOf(here.paths, setting)]);

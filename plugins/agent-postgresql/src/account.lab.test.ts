@@ -10,14 +10,16 @@ import { RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { accessSettings, prepareAccess, refreshCopies, removeAccess } from "./access.js";
 import { Archive } from "./archive.js";
-import { kept, makeRoom } from "./data-directory.js";
+import { writeRole } from "./auto-conf.js";
+import { kept } from "./data-directory.js";
 import { identityOf } from "./identity.js";
 import { canTakeFromBoot, setStartedAtBoot } from "./debian.js";
 import { Installation, pathsOf } from "./installation.js";
 import { PostgresqlAgent } from "./postgresql-agent.js";
 import { findPostmaster, launch, type Postmaster, shutDown } from "./postmaster.js";
+import { makeRoom, planRoom } from "./room.js";
 import { Session } from "./session.js";
-import { preparePassword, writeRole } from "./settings.js";
+import { preparePassword } from "./settings.js";
 
 const { signal } = new AbortController();
 const POSTGRES = `case $2 in
@@ -74,13 +76,17 @@ describe.runIf(process.getuid?.() === 0 && fs.statSync("/").uid === 0)("the acco
     expect(fs.existsSync(`${root}/own/ran`)).toBe(false);
   });
 
-  it.fails("has an hba_file elsewhere kept equal (known fault: only its directory is)", async () => {
+  it("has an hba_file elsewhere kept equal, if that is its own", async () => {
+    shell("mkdir elsewhere; touch elsewhere/pg_hba.conf");
     fs.writeFileSync(`${root}/bin/postgres`, `#!/bin/sh\necho ${root}/elsewhere/pg_hba.conf`);
     const agent = new PostgresqlAgent({ ...here.host, processes: new NodeProcesses() });
     const { data, config, programs, user, passwordFile: password } = here.paths;
     const parameters = { data, config, programs, user };
-    const needs = await agent.needs({ name: "db", args: [], parameters, parameterFiles: { password } });
-    expect(needs.configuration).toContain(`${root}/elsewhere/pg_hba.conf`);
+    const needs = () =>
+      agent.needs({ name: "db", args: [], parameters, parameterFiles: { password } }, signal);
+    expect((await needs()).configuration).toEqual([config]);
+    shell("chown nobody elsewhere/pg_hba.conf");
+    expect((await needs()).configuration).toContain(`${root}/elsewhere/pg_hba.conf`);
   });
 
   it("gets nothing of root's files through links", async () => {
@@ -135,11 +141,19 @@ describe.runIf(process.getuid?.() === 0 && fs.statSync("/").uid === 0)("the acco
       );
       here = installation({ data: `${root}/${data}` });
       await preparePassword(here);
-      const fates = await makeRoom(here, 1, signal);
+      const fates = await makeRoom(
+        here,
+        await planRoom(here, { bytes: 1, tablespaces: {}, subdirectory: "" }, signal),
+        signal,
+      );
       const keptIn = `${(await kept(here, "data")).join()}${root}/${data}`;
       expect(fates).toEqual([{ keptIn }]);
       expect(shell(`ls ${data}; ls ${keptIn}; rmdir ${data}`)).toBe("base\nglobal");
-      await makeRoom(here, 1, signal);
+      await makeRoom(
+        here,
+        await planRoom(here, { bytes: 1, tablespaces: {}, subdirectory: "" }, signal),
+        signal,
+      );
       expect(shell(`stat -c '%U %a' ${data}`)).toBe("nobody 700");
     },
   );
@@ -178,7 +192,7 @@ describe.runIf(process.getuid?.() === 0 && fs.statSync("/").uid === 0)("the acco
     onTestFinished(() => void (server.close(), delete process.env["PGPASSWORD"]));
     asAccount("ln -s ../socket own/.s.PGSQL.1");
     const postmaster = { pid: 1, port: 1, socketDirectory: `${root}/own` } as Postmaster;
-    const ask = (): Promise<unknown> => new Session(here.account).rows(postmaster, "select", signal);
+    const ask = (): Promise<unknown> => new Session(here).rows(postmaster, "select", signal);
     await expect(ask()).rejects.toThrow("not a socket of the account");
     expect(received).toBe("");
     shell("chown nobody socket");

@@ -6,6 +6,7 @@ import { ofProcess } from "./account.js";
 import { controlData } from "./data-directory.js";
 import type { Installation } from "./installation.js";
 import type { Postmaster, Recovery } from "./postmaster.js";
+import { endOfLog, startOf, timelineOf } from "./wal.js";
 
 /** The startup process has done nothing for so long. */
 const IDLE_MS = 1000;
@@ -45,21 +46,9 @@ export class ClosedStandby {
   private async endOfLog(segment: string, signal: AbortSignal): Promise<number> {
     const { here } = this;
     const bytes = Number((await controlData(here, signal))["Bytes per WAL segment"]);
-    const [timeline = 0, high = 0, low = 0] =
-      segment.match(/.{8}/g)?.map((part) => Number.parseInt(part, 16)) ?? [];
-    for (const start of [0, 1].map((back) => high * 2 ** 32 + (low - back) * bytes)) {
-      const from = [Math.floor(start / 2 ** 32), start % 2 ** 32].map((part) => part.toString(16)).join("/");
-      // It ends with an error at the end of the log.
-      const script = '"$0" --stats --path "$1" --timeline "$2" --start "$3" || true';
-      const words = [
-        join(here.paths.programs, "pg_waldump"),
-        join(here.paths.data, "pg_wal"),
-        String(timeline),
-        from,
-      ];
-      const output = await here.account.run(["sh", "-c", script, ...words], signal);
-      const [, upper, lower = ""] = /^WAL statistics between \S+ and (\w+)\/(\w+)/.exec(output) ?? [];
-      if (upper !== undefined) return Number.parseInt(upper, 16) * 2 ** 32 + Number.parseInt(lower, 16);
+    for (const back of [0, bytes]) {
+      const end = await endOfLog(here, timelineOf(segment), startOf(segment, bytes) - back, signal);
+      if (end !== undefined) return end;
     }
     throw new Error(`pg_waldump finds no end of the log near ${segment}`);
   }

@@ -11,8 +11,9 @@ import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { NodeProcesses } from "@systole/core/node";
 import { expect, onTestFinished, test } from "vitest";
-import { canSpare, makeRoom } from "./data-directory.js";
+import { canSpare } from "./data-directory.js";
 import { type Host, Installation, type Paths } from "./installation.js";
+import { makeRoom, planRoom } from "./room.js";
 
 test.each([
   { bytes: 300, freeBytes: 900, isKept: true },
@@ -37,6 +38,15 @@ test.each([
   const host = { processes: new NodeProcesses(), clock: { wallMs: () => 0 } } as unknown as Host;
   const here = new Installation({ data, work: root, user: userInfo().username } as Paths, host);
 
-  expect(await makeRoom(here, bytes, new AbortController().signal)).toEqual([fate(space), fate(data)]);
+  const { signal } = new AbortController();
+  const plan = () => planRoom(here, { bytes, tablespaces: { [space]: 0 }, subdirectory: "tables" }, signal);
+
+  mkdirSync(join(space, "other"));
+  await expect(plan()).rejects.toThrow("other there is not known to belong");
+  rmSync(join(space, "other"), { recursive: true });
+  expect(await makeRoom(here, await plan(), signal)).toEqual([fate(space), fate(data)]);
+  // An interrupted copy leaves this, and no link to it.
+  mkdirSync(join(space, "tables"));
+  expect(await makeRoom(here, await plan(), signal)).toEqual([]);
   expect([space, data].flatMap((path) => readdirSync(path))).toEqual([]);
 });

@@ -1,11 +1,9 @@
-// What the files of a data directory tell without a server, and how they make room for a copy.
+// What the files of a data directory tell without a server.
 import { basename, dirname, join, resolve } from "node:path";
-import { isForbidden } from "./account.js";
-import { identityOf, markIncomplete, removeMark } from "./identity.js";
 import type { Installation } from "./installation.js";
 
 /** Objects that users create have numbers from here on. */
-const FIRST_USER_OID = 16_384;
+export const FIRST_USER_OID = 16_384;
 /** The files of pg_authid; and of pg_type, pg_proc, pg_namespace and pg_largeobject_metadata, which each database has. */
 const ROLES = "global/1260";
 const CATALOGS = ["1247", "1255", "2615", "2995"];
@@ -13,10 +11,24 @@ const CATALOGS = ["1247", "1255", "2615", "2995"];
 const SPARE_SHARE = 0.5;
 /** On a fuller disk it is kept if that takes less than this share of the free space. */
 const SMALL_SHARE = 0.1;
-const DELETE_MS = 3_600_000;
 
 export function isStandby({ account, paths }: Installation): Promise<boolean> {
   return account.exists(join(paths.data, "standby.signal"));
+}
+
+/** Each has a file from which it is reset. */
+export async function hasUnloggedTables(
+  { account, paths }: Installation,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const script = 'find -L "$0/base" "$0/pg_tblspc" -name "*_init" -print -quit || true';
+  return (await account.run(["sh", "-c", script, paths.data], signal)) !== "";
+}
+
+export async function slotsOfOwner({ account, paths }: Installation): Promise<readonly string[]> {
+  return (await account.namesIn(join(paths.data, "pg_replslot"))).filter(
+    (name) => !name.startsWith("systole_"),
+  );
 }
 
 /** The lines of pg_controldata, by their labels. */
@@ -88,68 +100,6 @@ export async function bytesOf({ account, paths }: Installation, signal: AbortSig
 
 export function canSpare(bytes: number, { freeBytes, totalBytes }: Space): boolean {
   return freeBytes - bytes > SPARE_SHARE * totalBytes || bytes < SMALL_SHARE * freeBytes;
-}
-
-/** What has become of a directory of the former data. */
-type Fate = { readonly keptIn: string } | { readonly path: string; readonly reason: string };
-
-/** Empties the directories of the data for a copy of `neededBytes`. Data that was never used is deleted, and has no entries in the result. */
-export async function makeRoom(
-  here: Installation,
-  neededBytes: number,
-  signal: AbortSignal,
-): Promise<readonly Fate[]> {
-  const { account, paths } = here;
-  const isWorthKeeping =
-    (await identityOf(here)) !== undefined && (await isUsed(here, signal).catch(() => true));
-  const keeps = isWorthKeeping && canSpare(neededBytes, await spaceAt(here, paths.data));
-  const [stamp, directories] = [timeStamp(here), await directoriesOf(here)];
-  await markIncomplete(here);
-  const fates: Fate[] = [];
-  for (const path of directories) {
-    if (keeps && !(await isMountPoint(here, path)))
-      fates.push({ keptIn: await setAside(here, path, stamp, signal) });
-    else {
-      await account.run(["find", path, "-mindepth", "1", "-delete"], signal, { timeoutMs: DELETE_MS });
-      fates.push({ path, reason: keeps ? "the directory cannot be renamed" : "the disk is too full" });
-    }
-  }
-  await account.provideDirectory(paths.data, 0o700);
-  await removeMark(here);
-  return isWorthKeeping ? fates : [];
-}
-
-/** Leaves the directory empty, and returns where its content is. That is in the agent's directory if the account may not rename this one. */
-async function setAside(
-  { account, paths }: Installation,
-  path: string,
-  stamp: string,
-  signal: AbortSignal,
-): Promise<string> {
-  try {
-    await account.rename(path, `${path}.kept-${stamp}`);
-  } catch (error) {
-    if (!isForbidden(error)) throw error;
-    const keptIn = join(paths.work, `kept-data-${stamp}`, path);
-    await account.mkdir(keptIn);
-    const move = ["-mindepth", "1", "-maxdepth", "1", "-exec", "mv", "-t", keptIn, "{}", "+"];
-    await account.run(["find", path, ...move], signal, { timeoutMs: DELETE_MS });
-    return keptIn;
-  }
-  await account.mkdir(path);
-  return `${path}.kept-${stamp}`;
-}
-
-/** Tablespaces, the log, and last the data directory, which names them. */
-async function directoriesOf({ account, paths: { data } }: Installation): Promise<readonly string[]> {
-  const tablespaces = (await account.namesIn(join(data, "pg_tblspc"))).map((name) =>
-    join(data, "pg_tblspc", name),
-  );
-  const links = await Promise.all(
-    [...tablespaces, join(data, "pg_wal")].map(async (path) => (await account.readlink(path)) && path),
-  );
-  const real = await Promise.all([...links, data].map((path) => path && account.realpath(path)));
-  return real.filter((path) => path !== undefined);
 }
 
 /** The directories that `makeRoom` has kept, or those of rewinds. */

@@ -91,6 +91,7 @@ export class Installation {
   readonly account: Account;
   /** Programs run only through `account`. */
   readonly host: Omit<Host, "processes">;
+  private major: number | undefined;
 
   constructor(
     readonly paths: Paths,
@@ -107,6 +108,13 @@ export class Installation {
     options?: RunOptions,
   ): Promise<string> {
     return this.account.run([join(this.paths.programs, name), ...args], signal, options);
+  }
+
+  /** The major version of the programs. */
+  async version(signal: AbortSignal): Promise<number> {
+    return (this.major ??= Number(
+      /\) (\d+)/.exec(await this.program(["postgres", "--version"], signal))?.[1],
+    ));
   }
 
   /** Asks ever less often. Resolves to false after `withinMs`, and rejects when the signal aborts. */

@@ -1,28 +1,29 @@
 // Finds out the state of the copy on this machine.
 import { join } from "node:path";
 import { type CopyState, errorText, timeLimit } from "@systole/sdk";
+import { confirmersIn } from "./auto-conf.js";
+import { Chore } from "./chore.js";
 import { ClosedStandby } from "./closed-standby.js";
 import { isStandby, isUsed, spaceAt } from "./data-directory.js";
 import { identityOf } from "./identity.js";
 import type { Installation } from "./installation.js";
-import {
-  findPostmaster,
-  isReplaced,
-  lastComplaint,
-  type Postmaster,
-  recoveryOf,
-  send,
-} from "./postmaster.js";
+import { findPostmaster, isReplaced, type Postmaster, recoveryOf, send } from "./postmaster.js";
 import { Progress } from "./progress.js";
+import { lastComplaint } from "./server-log.js";
 import { type ServerState, STATE } from "./server-state.js";
-import { NoAnswer, Session } from "./session.js";
-import { confirmersIn } from "./settings.js";
+import { type Ask, NoAnswer, Session } from "./session.js";
+import { giveUpLog } from "./slots.js";
+import { isSegment, walPath } from "./wal.js";
 
 const ANSWER_MS = 2000;
 /** Part of a record may remain that is never applied. A signal makes the standby try again, which it has done after this time. */
 const RETRIED_MS = 300;
 /** @limit Databases: Free space below which a primary gives way to a standby that has more. On a small disk it is a twentieth of its size. */
 const LOW_SPACE_BYTES = 256 * 1024 * 1024;
+/** @limit Databases: Free space below which no log is kept for a standby that is away. On a small disk it is a tenth of its size. */
+const TIGHT_SPACE_BYTES = 2 * 1024 * 1024 * 1024;
+/** @limit Databases: Logical slots that the status names. With more, each switchover asks. */
+const MOST_SUBSCRIBERS = 16;
 const USED_EVERY_MS = 5000;
 
 /** A startup process that waits for a query does not notice a shorter max_standby_streaming_delay, nor tell which query it is. */
@@ -43,11 +44,12 @@ export class Observer {
   private used: { readonly identity: string; readonly isUsed: boolean; readonly atMs: number } | undefined;
   private recovery: { readonly pid: number; readonly first: number; readonly last: number } | undefined;
 
+  private readonly freeing = new Chore();
   private readonly closed: ClosedStandby;
   private readonly progress: Progress;
 
   constructor(private readonly here: Installation) {
-    this.session = new Session(here.account);
+    this.session = new Session(here);
     this.closed = new ClosedStandby(here);
     this.progress = new Progress(here);
   }
@@ -62,7 +64,13 @@ export class Observer {
     const ofData = found && { ...found, isPrimary: !hasSignal };
     if (postmaster?.isOwn === true) {
       this.postmaster = postmaster;
-      return { ...ofData, pid: postmaster.pid, ...(await this.ofServer(postmaster, signal)) };
+      const { pid, port } = postmaster;
+      return {
+        ...ofData,
+        pid,
+        ...(port > 0 && { port }),
+        ...(await this.ofServer(postmaster, hasSignal, signal)),
+      };
     }
     this.session.close();
     [this.last, this.idle, this.detachedAt, this.pendingSettings] = [undefined, undefined, undefined, []];
@@ -80,9 +88,18 @@ export class Observer {
     return (this.last = state as ServerState);
   }
 
-  private async ofServer(postmaster: Postmaster, signal: AbortSignal): Promise<CopyState> {
+  private async ofServer(
+    postmaster: Postmaster,
+    isStandbyByFile: boolean,
+    signal: AbortSignal,
+  ): Promise<CopyState> {
     if (postmaster.frozen) return { server: "silent", reason: "its postmaster was stopped by a signal" };
-    if (!postmaster.isOpen) return this.ofRecovery(postmaster, signal);
+    // The disk of a primary may also hang in its shutdown.
+    if (!postmaster.isOpen)
+      return {
+        ...(await this.ofRecovery(postmaster, signal)),
+        ...(!isStandbyByFile && this.progress.observe(undefined)),
+      };
     try {
       const state = await this.ask(postmaster, timeLimit(ANSWER_MS, signal));
       const confirmers = confirmersIn(state.names);
@@ -97,15 +114,17 @@ export class Observer {
         isPrimary: !state.isStandby,
         position: state.position,
         ...ofRole,
+        ...(state.subscribers && { subscribers: namedAmong(state.subscribers, state.isStandby) }),
         ...this.progress.observe(state),
         ...(restartFor !== "" && { restartFor }),
-        ...(await this.lowSpace()),
+        ...(await this.lowSpace(postmaster, signal)),
       };
     } catch (error) {
-      // A refusal shows that it lives, and a restart would not end that.
+      // A refusal shows that it lives, and a restart would not end that. But such a standby cannot be sealed.
       return {
         server: error instanceof NoAnswer ? "silent" : "starting",
         reason: errorText(error),
+        ...(isStandbyByFile && { stall: errorText(error) }),
         ...this.progress.observe(undefined),
       };
     }
@@ -146,11 +165,16 @@ export class Observer {
     );
   }
 
-  private async lowSpace(): Promise<Pick<CopyState, "obstacle">> {
-    const { data } = this.here.paths;
-    for (const path of [data, join(data, "pg_wal")]) {
-      const { freeBytes, totalBytes } = await spaceAt(this.here, path);
-      if (freeBytes < Math.min(LOW_SPACE_BYTES, totalBytes / 20))
+  /** The log that is kept for others is given up first. */
+  private async lowSpace(postmaster: Postmaster, signal: AbortSignal): Promise<Pick<CopyState, "obstacle">> {
+    const { here, session, freeing } = this;
+    for (const path of [walPath(here.paths), here.paths.data]) {
+      const { freeBytes, totalBytes } = await spaceAt(here, path);
+      const isTight = freeBytes < Math.min(TIGHT_SPACE_BYTES, totalBytes / 10) && path !== here.paths.data;
+      const ask: Ask = (text) => session.rows(postmaster, text, timeLimit(ANSWER_MS, signal));
+      if (isTight && (await giveUpLog(ask).catch(() => false)))
+        void freeing.run((limit) => Session.once(here, postmaster, "postgres", limit)("checkpoint"));
+      if (freeBytes < Math.min(LOW_SPACE_BYTES, totalBytes / 20) && !freeing.isRunning())
         return { obstacle: `the disk of ${path} is nearly full` };
     }
     return {};
@@ -165,7 +189,7 @@ export class Observer {
 
   private async ofRecovery(postmaster: Postmaster, signal: AbortSignal): Promise<CopyState> {
     const seen = await recoveryOf(this.here);
-    const starting = { server: "starting", reason: "it recovers" } as const;
+    const starting = { server: "starting", reason: "its server takes no connection yet" } as const;
     if (seen === undefined) return starting;
     return (
       (await this.closed.inspect(postmaster, seen, signal)) ?? {
@@ -178,9 +202,7 @@ export class Observer {
   /** The segment that was written last is the end. */
   private async progressOf({ pid }: Postmaster, segment: string): Promise<number> {
     const directory = join(this.here.paths.data, "pg_wal");
-    const names = (await this.here.account.readdir(directory))
-      .filter((name) => /^[\dA-F]{24}$/.test(name))
-      .toSorted();
+    const names = (await this.here.account.readdir(directory)).filter(isSegment).toSorted();
     const ordinal = (name = ""): number => names.indexOf(name);
     if (this.recovery?.pid !== pid) {
       const times = await Promise.all(
@@ -191,4 +213,11 @@ export class Observer {
     const { first, last } = this.recovery;
     return Math.min(Math.max((ordinal(segment) - first) / (last - first + 1), 0), 1) || 0;
   }
+}
+
+function namedAmong(slots: readonly string[], isOfStandby: boolean): readonly string[] {
+  return [
+    ...slots.slice(0, MOST_SUBSCRIBERS),
+    ...(slots.length > MOST_SUBSCRIBERS && !isOfStandby ? ["(further ones)"] : []),
+  ];
 }

@@ -13,20 +13,21 @@ import {
   type ServiceProposal,
   type StopOptions,
 } from "@systole/sdk";
-import { restoreAccess } from "./access.js";
+import { accessFilesElsewhere, restoreAccess } from "./access.js";
 import { Archive } from "./archive.js";
+import { checkSettings } from "./checks.js";
+import { isStandby } from "./data-directory.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
-import { findPostmaster, send } from "./postmaster.js";
+import { findPostmaster, loadCopies, send } from "./postmaster.js";
 import { Replacement } from "./replacement.js";
 import { Server } from "./server.js";
-import { configured } from "./settings.js";
 import { admit, problemsOf, propose, release, remarksOf } from "./setup.js";
-import { startObstacle } from "./start-obstacles.js";
 import { Upkeep } from "./upkeep.js";
 
 interface Copy {
   readonly here: Installation;
   readonly server: Server;
+  readonly archive: Archive;
   readonly replacement: Replacement;
   readonly upkeep: Upkeep;
 }
@@ -40,6 +41,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
   start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.operation(resource, signal, async ({ server, replacement, upkeep }) => {
       upkeep.stall.forget();
+      upkeep.profile = undefined;
       await replacement.job.clear(signal);
       await server.start(undefined, signal);
     });
@@ -50,7 +52,8 @@ export class PostgresqlAgent implements ReplicatingAgent {
     signal: AbortSignal,
     { urgent = false }: StopOptions = {},
   ): Promise<OperationResult> {
-    return this.operation(resource, signal, async ({ server, replacement }) => {
+    return this.operation(resource, signal, async ({ server, replacement, upkeep }) => {
+      if (!urgent) await upkeep.profile?.handOver(signal);
       await replacement.job.clear(signal);
       await server.stop(urgent, signal);
     });
@@ -62,18 +65,26 @@ export class PostgresqlAgent implements ReplicatingAgent {
 
   async inspect(resource: ResourceSpec, signal: AbortSignal): Promise<CopyState> {
     const { server, replacement, upkeep } = this.copyOf(resource);
-    const { cannotFollow, unreachable } = upkeep.stall;
     const state = await server.observer.inspect(signal);
-    const progress = state.server === "stopped" ? await replacement.job.progress() : undefined;
-    const ofStall = state.server === "running" && {
-      ...(cannotFollow && { cannotFollow }),
-      ...(unreachable && { reason: unreachable }),
-    };
-    return { ...state, ...(progress !== undefined && { progress }), ...ofStall };
+    if (state.server === "running") return { ...state, ...upkeep.findings(state.isPrimary === true) };
+    if (state.server !== "stopped") return state;
+    const [progress, dormant] = [await replacement.job.progress(), await server.dormant.state()];
+    const { reason: _reason, ...ofData } = state;
+    return dormant ? { ...ofData, ...dormant } : { ...state, ...(progress !== undefined && { progress }) };
   }
 
-  found(resource: ResourceSpec, signal: AbortSignal): Promise<void> {
-    return this.copyOf(resource).server.found(signal);
+  found(resource: ResourceSpec, signal: AbortSignal, isForced = false): Promise<void> {
+    const { server, archive } = this.copyOf(resource);
+    if (!isForced) archive.foundedAtMs = this.host.clock.nowMs();
+    return server.found(isForced, signal);
+  }
+
+  keepDormant(resource: ResourceSpec, signal: AbortSignal): Promise<boolean> {
+    return this.copyOf(resource).server.keepDormant(signal);
+  }
+
+  restart(resource: ResourceSpec, signal: AbortSignal): Promise<void> {
+    return this.copyOf(resource).server.restart(signal);
   }
 
   follow(resource: ResourceSpec, source: CopySource | undefined, signal: AbortSignal): Promise<void> {
@@ -98,8 +109,13 @@ export class PostgresqlAgent implements ReplicatingAgent {
     return this.copyOf(resource).replacement.copy(source, signal);
   }
 
-  upkeep(resource: ResourceSpec, others: readonly string[], signal: AbortSignal): Promise<void> {
-    return this.copyOf(resource).upkeep.run(others, signal);
+  upkeep(
+    resource: ResourceSpec,
+    others: readonly string[],
+    signal: AbortSignal,
+    notice?: string,
+  ): Promise<void> {
+    return this.copyOf(resource).upkeep.run(others, notice, signal);
   }
 
   async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
@@ -113,19 +129,32 @@ export class PostgresqlAgent implements ReplicatingAgent {
   }
 
   async remarks(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
-    return remarksOf(this.copyOf(resource).here, signal);
+    const { here, server } = this.copyOf(resource);
+    return remarksOf(here, (database) => server.askerIn(database, signal), signal);
   }
 
-  async needs(resource: ResourceSpec): Promise<ServiceNeeds> {
-    const { config, data } = this.copyOf(resource).here.paths;
-    return { configuration: config === data ? [] : [config], data: [] };
+  async needs(resource: ResourceSpec, signal: AbortSignal): Promise<ServiceNeeds> {
+    const { here } = this.copyOf(resource);
+    const { config, data } = here.paths;
+    if (config === data) return { configuration: [], data: [] };
+    const { own, withheld } = await accessFilesElsewhere(here, signal);
+    return { configuration: [config, ...own], data: [], withheld };
   }
 
   async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
     const { here, server } = this.copyOf(resource);
     const [problem] = await this.validate(resource, signal);
     if (problem !== undefined || here.paths.config === here.paths.data) return problem;
-    return configured(here, "port", signal).then(() => startObstacle(server, signal), errorText);
+    try {
+      const postmaster = await findPostmaster(here);
+      // A standby is asked about files that are not in place yet, and which its server must not get.
+      const isPrimary = postmaster?.isOwn === true && postmaster.isOpen && !(await isStandby(here));
+      if (isPrimary) await loadCopies(here, postmaster);
+      return (await checkSettings(here, signal, isPrimary ? server.askerIn("postgres", signal) : undefined))
+        .refusals[0];
+    } catch (error) {
+      return errorText(error);
+    }
   }
 
   reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
@@ -174,6 +203,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
     const copy = {
       here,
       server,
+      archive,
       replacement: new Replacement(server, archive),
       upkeep: new Upkeep(server, archive),
     };

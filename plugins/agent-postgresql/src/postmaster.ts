@@ -1,5 +1,5 @@
 // Finds, starts and ends the processes of a server.
-import { basename, join } from "node:path";
+import { basename, join, resolve } from "node:path";
 import {
   everyProcess,
   isAlive,
@@ -9,9 +9,11 @@ import {
 } from "@systole/sdk/node";
 import { accessSettings, refreshCopies } from "./access.js";
 import { ofProcess, userOf } from "./account.js";
+import { pinned } from "./contract.js";
 import { controlData } from "./data-directory.js";
 import { environmentOf, provideSocketDirectory } from "./debian.js";
 import type { Installation } from "./installation.js";
+import { lastComplaint } from "./server-log.js";
 import { configured, serverFile } from "./settings.js";
 
 /** Settings that must not be lower on a standby than in its control file, by their labels there. */
@@ -28,7 +30,6 @@ const FAST_MS = 20_000;
 const IMMEDIATE_MS = 1000;
 /** After so long a fast shutdown may be waiting only for the archiver. */
 const ARCHIVER_MS = 1000;
-const LOG_END_BYTES = 4096;
 
 /** Its input sets the variables of the server, which may hide setsid. */
 const DETACH =
@@ -50,7 +51,13 @@ export async function findPostmaster(here: Installation): Promise<Postmaster | u
   const found = processAt(Number(pid), isPostgres);
   if (found === undefined || !(await belongsTo(here, found))) return undefined;
   const isOwn = found.args.includes(`--config_file=${serverFile(paths)}`);
-  return { ...found, isOwn, port: Number(port), socketDirectory, isOpen: status.trim() === "ready" };
+  return {
+    ...found,
+    isOwn,
+    port: Number(port),
+    socketDirectory: resolve(paths.data, socketDirectory),
+    isOpen: status.trim() === "ready",
+  };
 }
 
 /** The settings with which the server was started above the configured ones. */
@@ -94,6 +101,7 @@ export async function launch(
     ["config_file", file],
     ["data_directory", paths.data],
     ...(await accessSettings(here)),
+    ...Object.entries(pinned("server", await here.version(signal))),
     ...raised,
   ].map(([name, value]) => `--${name}=${value}`);
   await provideSocketDirectory(here);
@@ -115,8 +123,13 @@ export async function launch(
   if (hasEnded()) throw new Error(`PostgreSQL does not start: ${await lastComplaint(here)}`);
 }
 
-/** A fast shutdown lets the standbys receive the whole log. An urgent one leaves the data as after a crash. */
-export async function shutDown(here: Installation, urgent: boolean, signal: AbortSignal): Promise<void> {
+/** A fast shutdown lets the standbys receive the whole log. An urgent one leaves the data as after a crash, which empties unlogged tables. */
+export async function shutDown(
+  here: Installation,
+  urgent: boolean,
+  signal: AbortSignal,
+  fastMs = FAST_MS,
+): Promise<void> {
   const postmaster = await findPostmaster(here);
   const hasEnded = (): boolean => postmaster === undefined || !isAlive(postmaster);
   if (postmaster !== undefined && !urgent && !postmaster.frozen) {
@@ -124,8 +137,14 @@ export async function shutDown(here: Installation, urgent: boolean, signal: Abor
     const isClean = async (): Promise<boolean> =>
       hasEnded() ||
       (await controlData(here, signal))["Database cluster state"]?.startsWith("shut down") === true;
-    if (!(await here.until(hasEnded, signal, ARCHIVER_MS)) && (await here.until(isClean, signal, FAST_MS)))
+    if (!(await here.until(hasEnded, signal, ARCHIVER_MS)) && (await here.until(isClean, signal, fastMs)))
       await here.until(hasEnded, signal, ARCHIVER_MS);
+    // The postmaster would end its command too, which may leave half a file in the archive.
+    for (const one of hasEnded() ? [] : await processesOf(here))
+      if (/^postgres: (?:\S+: )?archiver /.test(one.args.join(" "))) {
+        await send(here, one, "SIGKILL");
+        await here.until(hasEnded, signal, IMMEDIATE_MS);
+      }
   }
   if (postmaster !== undefined) await send(here, postmaster, "SIGQUIT");
   if (postmaster?.frozen === false) await here.until(hasEnded, signal, IMMEDIATE_MS);
@@ -187,16 +206,6 @@ export async function loadCopies(here: Installation, postmaster: Postmaster): Pr
 /** A new version was installed since it started. */
 export function isReplaced({ pid }: ProcessIdentity): boolean {
   return ofProcess(pid, "exe").endsWith(" (deleted)");
-}
-
-/** Why the server has ended, as far as the end of its log tells. */
-export async function lastComplaint({ account, paths: { log } }: Installation): Promise<string> {
-  const lines = (await account.endOf(log, LOG_END_BYTES)).split(/starting PostgreSQL/).at(-1) ?? "";
-  const found =
-    /PANIC: +(.*)/.exec(lines) ??
-    /LOG: {2}(.{1,200} was terminated by signal.*)/.exec(lines) ??
-    [...lines.matchAll(/FATAL: +(?!the database system is)(.*)/g)].at(-1);
-  return found === undefined ? `${log} names no cause` : `${found[1]} (see ${log})`;
 }
 
 function isPostgres([program = ""]: readonly string[]): boolean {

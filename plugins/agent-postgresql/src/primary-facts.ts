@@ -1,56 +1,110 @@
 // Asks the primary on another node, and judges whether this machine can hold a copy of it.
+import type { CopySource } from "@systole/sdk";
+import type { Settings } from "./contract.js";
 import { bytesOf, spaceAt } from "./data-directory.js";
 import type { Installation } from "./installation.js";
+import { lacksOf, type Needs } from "./machine.js";
+import { findPostmaster } from "./postmaster.js";
+import type { Layout } from "./room.js";
+import { optionsOf } from "./session.js";
 import { configured, connectionTo, preparePassword, type Route } from "./settings.js";
+import { forksIn, startOf } from "./wal.js";
 
-const FACTS = `select json_build_object(
+export const PROFILE_FILE = "systole.profile";
+
+const FACTS = `with spaces as (select pg_tablespace_location(oid) as path, pg_tablespace_size(oid) as bytes from pg_tablespace)
+select json_build_object(
   'version', current_setting('server_version_num')::int / 10000,
   'machine', substring(version() from ' on ([^-]+)'),
-  'bytes', (select sum(pg_database_size(oid)) from pg_database),
-  'extensions', (select json_agg(name) from pg_available_extensions),
+  'bytes', (select sum(bytes) from spaces where path !~ '^/'),
+  'tablespaces', (select coalesce(json_object_agg(path, bytes), '{}') from spaces where path ~ '^/'),
+  'subdirectory', format('PG_%s_%s', current_setting('server_version_num')::int / 10000, (pg_control_system()).catalog_version_no),
+  'profile', convert_from(pg_read_binary_file('${PROFILE_FILE}', 0, 100000000, true), 'SQL_ASCII'),
   'locales', (select json_agg(distinct name) from pg_database, unnest(array[datcollate, datctype]) as name),
-  'collation', (select max(datcollversion) from pg_database where datlocprovider = 'c'))`;
+  'library', (select 'glibc ' || max(pg_database_collation_actual_version(oid)) from pg_database where datlocprovider = 'c'))`;
 
-interface PrimaryFacts {
+const LOG = `select json_build_object(
+  'oldest', (select name from pg_ls_dir('pg_wal', false, false) as name where name ~ '^[0-9A-F]{24}$' order by substr(name, 9) collate "C" limit 1),
+  'segmentBytes', pg_size_bytes(current_setting('wal_segment_size')),
+  'timeline', timeline,
+  'history', coalesce(encode(pg_read_binary_file(format('pg_wal/%s.history', timeline), 0, 100000000, true), 'escape'), ''))
+  from left(pg_walfile_name(pg_current_wal_lsn()), 8) as timeline`;
+
+/** What a role that is no superuser can pin. */
+const OPTIONS = optionsOf({
+  statement_timeout: "0",
+  lock_timeout: "0",
+  role: "none",
+  search_path: "pg_catalog",
+});
+
+interface PrimaryFacts extends Layout, Omit<Needs, "files"> {
   readonly version: number;
   readonly machine: string;
-  readonly bytes: number;
-  readonly extensions: readonly string[];
-  readonly locales: readonly string[];
-  /** The version of the C library that has sorted its indexes. */
-  readonly collation: string | null;
+  /** Null: it runs Systole 1.1. */
+  readonly profile: string | null;
 }
 
-/** The nodes share their configuration, and so the port. */
+export interface PrimaryLog {
+  /** The first position that it still has. */
+  readonly start: number;
+  readonly segmentBytes: number;
+  readonly timeline: number;
+  readonly forks: ReturnType<typeof forksIn>;
+}
+
+/** The nodes share their configuration, and so the port. But a node without data may have no configuration yet. */
 export async function routeTo(
   here: Installation,
-  addresses: readonly string[],
+  { addresses, port }: Pick<CopySource, "addresses" | "port">,
   signal: AbortSignal,
 ): Promise<Route> {
-  await preparePassword(here);
-  return { addresses, port: await configured(here, "port", signal).catch(() => "5432") };
+  const known = port ?? (await findPostmaster(here))?.port;
+  return { addresses, port: String(known || (await configured(here, "port", signal).catch(() => 5432))) };
 }
 
 /** For programs other than the standby. It leads only to a primary. */
-export function toPrimary(here: Installation, route: Route): string {
+export function toPrimary(here: Installation, route: Route, more: Settings = {}): string {
   return connectionTo(route, here.paths, "systole copies", {
-    dbname: "postgres",
     target_session_attrs: "primary",
+    options: OPTIONS,
+    ...more,
   });
 }
 
-export function askPrimary(
+/** If clients have taken all connections, this uses one for replication, unless it `isOrdinary`. */
+export async function askPrimary(
   here: Installation,
   route: Route,
   statement: string,
   signal: AbortSignal,
-  timeoutMs = 60_000,
+  { timeoutMs = 60_000, isOrdinary = false } = {},
 ): Promise<string> {
-  return here.program(
-    ["psql", "-XAtqw", "-d", toPrimary(here, route), "-c", "set statement_timeout = 0", "-c", statement],
-    signal,
-    { timeoutMs },
+  const ask = (more: Settings): Promise<string> =>
+    here.program(["psql", "-XAtqw", "-d", toPrimary(here, route, more), "-c", statement], signal, {
+      timeoutMs,
+    });
+  await preparePassword(here);
+  return ask({}).catch((error: unknown) =>
+    isOrdinary ? Promise.reject(error) : ask({ replication: "database" }),
   );
+}
+
+export async function logOfPrimary(
+  here: Installation,
+  route: Route,
+  signal: AbortSignal,
+): Promise<PrimaryLog> {
+  type Answer = Record<"oldest" | "timeline" | "history", string> & Pick<PrimaryLog, "segmentBytes">;
+  const { oldest, segmentBytes, timeline, history } = JSON.parse(
+    await askPrimary(here, route, LOG, signal),
+  ) as Answer;
+  return {
+    start: startOf(oldest, segmentBytes),
+    segmentBytes,
+    timeline: Number.parseInt(timeline, 16),
+    forks: forksIn(history),
+  };
 }
 
 export async function factsOfPrimary(
@@ -67,41 +121,20 @@ export async function compare(
   primary: PrimaryFacts,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const output = (...command: readonly string[]): Promise<string> =>
-    here.account.run(command, signal).catch(() => "");
-  const plain = (locale: string): string => locale.toLowerCase().replaceAll("-", "");
-  const [version, machine, library] = [
-    await majorVersion(here, signal),
-    await output("uname", "-m"),
-    await output("getconf", "GNU_LIBC_VERSION"),
-  ];
-  const locales = (await output("locale", "-a")).split("\n").map(plain);
-  const lacking = primary.locales.filter((locale) => !locales.includes(plain(locale)));
+  const [version, machine] = [await here.version(signal), await here.account.run(["uname", "-m"], signal)];
+  const [lack] = await lacksOf(here, { ...primary, files: [] }, signal);
   const roomBytes = (await spaceAt(here, here.paths.data)).freeBytes + (await bytesOf(here, signal));
   const megabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`;
   const [obstacle] = [
     version !== primary.version &&
       `it has PostgreSQL ${version}, and the primary ${primary.version}; install that version`,
     machine !== primary.machine && `it is ${machine}, and the primary ${primary.machine}`,
-    lacking.length > 0 && `it lacks the locale ${lacking.join(", ")}; generate it`,
-    primary.collation !== null &&
-      library !== "" &&
-      library !== `glibc ${primary.collation}` &&
-      `it has ${library}, but version ${primary.collation} has sorted the indexes, so queries could miss rows; use the same release of the system`,
+    lack !== undefined && `it lacks ${lack}; install it`,
     roomBytes < primary.bytes &&
       `it has room for ${megabytes(roomBytes)} in ${here.paths.data}, and the databases have ${megabytes(primary.bytes)}`,
   ].filter((one) => one !== false);
   if (obstacle !== undefined) throw new Error(`this machine cannot hold a copy of the database: ${obstacle}`);
-  const shared = await here.program(["pg_config", "--sharedir"], signal).catch(() => undefined);
-  const files = shared === undefined ? undefined : await here.account.namesIn(`${shared}/extension`);
-  const missing = primary.extensions.filter((name) => files?.includes(`${name}.control`) === false);
-  return missing.length === 0
-    ? []
-    : [
-        `the primary has extensions that this machine lacks: ${missing.join(", ")}; install those that you use`,
-      ];
-}
-
-export async function majorVersion(here: Installation, signal: AbortSignal): Promise<number> {
-  return Number(/\) (\d+)/.exec(await here.program(["postgres", "--version"], signal))?.[1]);
+  const { needs } = JSON.parse(primary.profile ?? "{}") as { readonly needs?: Needs };
+  const missing = needs === undefined ? [] : await lacksOf(here, needs, signal);
+  return missing.length === 0 ? [] : [`this machine lacks ${missing.join(", ")}, which the primary uses`];
 }

@@ -3,16 +3,21 @@ import { join } from "node:path";
 import { type CopySource, defineEvent, eventReporter, lastWords } from "@systole/sdk";
 import type { Archive } from "./archive.js";
 import { BackgroundJob } from "./background-job.js";
-import { canSpare, controlData, kept, makeRoom, spaceAt, timeStamp, walDirectory } from "./data-directory.js";
+import { canSpare, controlData, kept, spaceAt, timeStamp } from "./data-directory.js";
 import { setStartedAtBoot } from "./debian.js";
 import { identityOf, markComplete, markIncomplete, OWN_LABEL } from "./identity.js";
 import { findPostmaster } from "./postmaster.js";
-import { askPrimary, compare, factsOfPrimary, routeTo, toPrimary } from "./primary-facts.js";
+import { askPrimary, compare, factsOfPrimary, logOfPrimary, routeTo, toPrimary } from "./primary-facts.js";
+import { endPlan, makeRoom, planRoom } from "./room.js";
 import type { Server } from "./server.js";
+import { lastComplaint } from "./server-log.js";
 import { type Route, serverFile } from "./settings.js";
 import { Stall } from "./stall.js";
+import { isSegment, positionOf, startOf } from "./wal.js";
 
 const CHECKPOINT_MS = 3_600_000;
+/** @limit Databases: Wait of a rewind for a free connection to the primary. The data is copied anew, which needs none. */
+const CONNECTION_MS = 20_000;
 const WATCH_MS = 5000;
 /** @limit Databases: Rewinds whose removed log is kept. The oldest is deleted. */
 const KEPT_REWINDS = 5;
@@ -46,20 +51,18 @@ export class Replacement {
   async copy(source: CopySource, signal: AbortSignal): Promise<void> {
     const { server, job } = this;
     const { here } = server;
-    const { data, work } = here.paths;
+    const { data } = here.paths;
     const key = `copy ${source.node} ${source.term}`;
     if (!(await job.is(key))) {
-      const route = await routeTo(here, source.addresses, signal);
+      const route = await routeTo(here, source, signal);
       const primary = await factsOfPrimary(here, route, signal);
       await compare(here, primary, signal);
       await job.clear(signal);
+      const plan = await planRoom(here, primary, signal);
       await this.archive.flush(signal);
       await server.stop(false, signal);
       await setStartedAtBoot(here, false, signal);
-      // An attempt that has failed may have lost the link.
-      const wal = (await walDirectory(here)) ?? (await here.account.textOf(join(work, "wal-directory")));
-      if (wal !== undefined) await here.account.write(join(work, "wal-directory"), wal);
-      for (const fate of await makeRoom(here, primary.bytes, signal))
+      for (const fate of await makeRoom(here, plan, signal))
         if ("keptIn" in fate) this.report("postgresql.data-kept", { path: fate.keptIn });
         else this.report("postgresql.data-deleted", fate);
       const options = [
@@ -68,13 +71,14 @@ export class Replacement {
         "--progress",
         "--no-manifest",
         "--no-password",
-        ...(wal === undefined ? [] : [`--waldir=${wal}`]),
+        ...(plan.wal === undefined ? [] : [`--waldir=${plan.wal}`]),
       ];
       await job.start(key, ["pg_basebackup", "-D", data, "-d", toPrimary(here, route), ...options], signal);
     }
     if (!(await job.ended(signal))) throw new Error(await this.failure("pg_basebackup", signal));
     await here.account.write(join(data, "standby.signal"), "");
     await markComplete(here);
+    await endPlan(here);
   }
 
   async rewind(source: CopySource, signal: AbortSignal): Promise<boolean> {
@@ -84,13 +88,21 @@ export class Replacement {
     const key = `rewind ${source.node} ${source.term}`;
     if (!(await job.is(key))) {
       if ((await identityOf(here)) === undefined) return this.giveUp("an earlier rewind was interrupted");
-      const route = await routeTo(here, source.addresses, signal);
+      const route = await routeTo(here, source, signal);
       // pg_rewind reads the timeline of the source from its last checkpoint, and the end of its own log from the last restartpoint.
-      await askPrimary(here, route, "checkpoint", signal, CHECKPOINT_MS);
+      await askPrimary(here, route, "checkpoint", signal, { timeoutMs: CHECKPOINT_MS });
+      const { forks, start, segmentBytes } = await logOfPrimary(here, route, signal);
+      if (!(await this.getsConnection(route, signal)))
+        return this.giveUp(`${source.node} has no free connection`);
       await job.clear(signal);
       await this.archive.flush(signal);
       await server.stop(false, signal, true);
-      await this.keepLog(route, signal).catch(() => signal.throwIfAborted());
+      const control = await controlData(here, signal);
+      const timeline = Number(control["Min recovery ending loc's timeline"]);
+      const [, fork = start] = forks.findLast(([one]) => one <= timeline) ?? [];
+      if (fork < start) return this.giveUp(`${source.node} does not have the log that it needs`);
+      const end = positionOf(control["Minimum recovery ending location"]);
+      await this.keepLog(fork, end, segmentBytes, signal).catch(() => signal.throwIfAborted());
       await markIncomplete(here);
       const options = [
         `--source-server=${toPrimary(here, route)}`,
@@ -103,8 +115,11 @@ export class Replacement {
     if (!(await job.ended(signal))) {
       // Until it says how much it copies, it has changed nothing.
       const output = await job.output();
-      if (/^pg_rewind: error/m.test(output) && !/need to copy|%\)/.test(output)) await markComplete(here);
-      return this.giveUp(await this.failure("pg_rewind", signal));
+      const isUnchanged = /^pg_rewind: error/m.test(output) && !/need to copy|%\)/.test(output);
+      if (isUnchanged) await markComplete(here);
+      const reason = await this.failure("pg_rewind", signal);
+      if (isUnchanged && /connection/.test(output)) throw new Error(reason);
+      return this.giveUp(reason);
     }
     // It is consistent only when it has applied the log up to the end of the rewind.
     await server.start(source, signal).catch(() => signal.throwIfAborted());
@@ -115,36 +130,32 @@ export class Replacement {
       if (stall.cannotFollow !== undefined) return this.giveUp(stall.cannotFollow);
     }
     if ((await findPostmaster(here)) === undefined)
-      return this.giveUp("the server does not start afterwards");
+      return this.giveUp(`the server does not start afterwards: ${await lastComplaint(here)}`);
     await markComplete(here);
     return true;
   }
 
+  /** The primary makes room for one within seconds, unless superusers have taken all. */
+  private async getsConnection(route: Route, signal: AbortSignal): Promise<boolean> {
+    const { here } = this.server;
+    const connects = (): Promise<boolean> =>
+      askPrimary(here, route, "select", signal, { isOrdinary: true }).then(
+        () => true,
+        // This rejects if the primary is gone.
+        () => askPrimary(here, route, "select pg_sleep(1)", signal).then(() => false),
+      );
+    return here.until(connects, signal, CONNECTION_MS);
+  }
+
   /** Copies the segments from the fork on, in which pg_waldump shows what the rewind removes. */
-  private async keepLog(route: Route, signal: AbortSignal): Promise<void> {
+  private async keepLog(fork: number, end: number, segmentBytes: number, signal: AbortSignal): Promise<void> {
     const { here } = this.server;
     const { data, work } = here.paths;
-    const control = await controlData(here, signal);
-    const timeline = Number(control["Min recovery ending loc's timeline"]);
-    const file = "'pg_wal/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) || '.history'";
-    const history = await askPrimary(
-      here,
-      route,
-      `select encode(pg_read_binary_file(${file}), 'escape')`,
-      signal,
-    );
-    const fork =
-      [...history.matchAll(/^(\d+)\t(\S+)/gm)].findLast(([, one]) => Number(one) <= timeline)?.[2] ?? "0/0";
-    const segmentBytes = Number(control["Bytes per WAL segment"]);
-    const segmentOf = (lsn = ""): string => {
-      const [high = 0, low = 0] = lsn.split("/").map((part) => Number.parseInt(part, 16));
-      return [high, Math.floor(low / segmentBytes)]
-        .map((part) => part.toString(16).toUpperCase().padStart(8, "0"))
-        .join("");
-    };
-    const [first, last] = [segmentOf(fork), segmentOf(control["Minimum recovery ending location"])];
     const names = (await here.account.readdir(join(data, "pg_wal"))).filter(
-      (name) => name.length === 24 && name.slice(8) >= first && name.slice(8) <= last,
+      (name) =>
+        isSegment(name) &&
+        startOf(name, segmentBytes) > fork - segmentBytes &&
+        startOf(name, segmentBytes) <= end,
     );
     const older = (await kept(here, "wal")).slice(0, 1 - KEPT_REWINDS);
     await here.account.run(["rm", "-rf", ...older], signal);

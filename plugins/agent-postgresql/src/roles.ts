@@ -1,7 +1,9 @@
 // The two roles that the agent needs in the database.
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
+import { pinned } from "./contract.js";
 import type { Installation } from "./installation.js";
+import type { Ask } from "./session.js";
 import { AGENT_ROLE, REPLICATION_ROLE, serverFile } from "./settings.js";
 
 const ITERATIONS = 4096;
@@ -13,6 +15,10 @@ const FOR_REWIND = [
   "pg_read_binary_file(text)",
   "pg_read_binary_file(text, bigint, bigint, boolean)",
 ];
+
+const CONNECTIONS = `select rolsuper as "isSuperuser", (select count(*) + 2 from pg_stat_activity where backend_type = 'client backend') >=
+  (select sum(case when name ~ '^max' then setting::int else -setting::int end) from pg_settings where name ~ '^(max|.*reserved)_connections$') as "isFull"
+  from pg_roles where rolname = '${REPLICATION_ROLE}'`;
 
 /** Without a server, because the operator's pg_hba.conf may admit no account that the agent has. */
 export async function createRoles(here: Installation, signal: AbortSignal): Promise<void> {
@@ -30,13 +36,12 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
   const settings = {
     config_file: serverFile(here.paths),
     data_directory: data,
+    ...pinned("session", await here.version(signal)),
     exit_on_error: "on",
     // So that the error is the last that it says.
     log_checkpoints: "off",
     log_error_verbosity: "terse",
     log_min_error_statement: "panic",
-    synchronous_commit: "local",
-    default_transaction_read_only: "off",
   };
   const options = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
   await here.program(["postgres", "--single", "-D", config, ...options, "postgres"], signal, {
@@ -45,8 +50,26 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
   });
 }
 
+export async function setPassword(here: Installation, ask: Ask): Promise<void> {
+  const verifier = await verifierOf(here);
+  const same = await ask("select from pg_authid where rolname = $1 and rolpassword = $2", [
+    REPLICATION_ROLE,
+    verifier,
+  ]);
+  if (same.length === 0) await ask(`alter role ${REPLICATION_ROLE} password $1`, [verifier]);
+}
+
+/** pg_rewind needs an ordinary connection. While clients have taken nearly all, only a superuser is sure to get one. */
+export async function admitRewind(ask: Ask, isStandbyAway: boolean): Promise<void> {
+  const [{ isSuperuser = false, isFull = false } = {}] = await ask<{ isSuperuser: boolean; isFull: boolean }>(
+    CONNECTIONS,
+  );
+  if (isSuperuser !== (isFull && isStandbyAway))
+    await ask(`alter role ${REPLICATION_ROLE} ${isSuperuser ? "nosuperuser" : "superuser"}`);
+}
+
 /** The password as PostgreSQL stores it (RFC 5803), so that no log can show it. The same password gives the same text. */
-export async function verifierOf({ account, paths }: Installation): Promise<string> {
+async function verifierOf({ account, paths }: Installation): Promise<string> {
   const password = await account.secret(paths.passwordFile);
   const hmac = (key: string | Buffer, text: string): Buffer =>
     createHmac("sha256", key).update(text).digest();

@@ -1,15 +1,19 @@
 // The one query by which a running server is observed. It reads only memory.
 import { REPLICATION_ROLE } from "./settings.js";
+import { FAILS_OVER, IS_SUBSCRIBED, IS_SYNCED } from "./slots.js";
 
 export const STATE = `select pg_is_in_recovery() as "isStandby", position::float8, (pg_last_wal_receive_lsn() - '0/0')::float8 as received,
   (extract(epoch from pg_last_xact_replay_timestamp()) * 1000)::int8::float8 as "latestWriteMs",
-  current_setting('primary_conninfo') as connection, current_setting('synchronous_standby_names') as names, processes.*, senders.*
+  current_setting('primary_conninfo') as connection, current_setting('synchronous_standby_names') as names,
+  current_setting('archive_mode') <> 'off' as archives, processes.*, slots.*, senders.*
   from (select case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_flush_lsn() end - '0/0' as position) as log,
   (select min(pid) filter (where backend_type = 'walreceiver') as receiver, min(pid) filter (where backend_type = 'startup') as startup,
     bool_or(backend_type = 'startup' and wait_event = 'RecoveryRetrieveRetryInterval') is true as "isIdle",
     bool_or(backend_type = 'startup' and (wait_event_type ~ '^(Lock|Buffer)' or wait_event ~ '^RecoveryConflict')) is true as "awaitsQuery",
     bool_or(wait_event_type in ('IO', 'LWLock') and wait_event ~* '^wal(write|sync|init|insert|buf)') is true as "awaitsLog",
     min(backend_xid::text) filter (where wait_event = 'SyncRep') as unconfirmed from pg_stat_activity) as processes,
+  (select array_agg(slot_name::text order by slot_name) filter (where ${IS_SUBSCRIBED} and (${IS_SYNCED} or not pg_is_in_recovery())) as subscribers,
+    bool_or(${FAILS_OVER}) is true as "hasFailoverSlots" from pg_replication_slots as slot) as slots,
   lateral (select json_object_agg(application_name, greatest(position - (replay_lsn - '0/0'), 0)) as followers,
     json_object_agg(application_name, flush_lsn - '0/0') as flushed from pg_stat_replication
     where usename = '${REPLICATION_ROLE}' and state = 'streaming' and replay_lsn is not null) as senders`;
@@ -21,6 +25,10 @@ export interface ServerState {
   readonly latestWriteMs: number | null;
   readonly connection: string;
   readonly names: string;
+  readonly archives: boolean;
+  /** The logical slots that it could serve as the primary. */
+  readonly subscribers: readonly string[] | null;
+  readonly hasFailoverSlots: boolean;
   /** The processes that receive and apply the log. */
   readonly receiver: number | null;
   readonly startup: number | null;

@@ -2,23 +2,37 @@
 import { Socket } from "node:net";
 import { join } from "node:path";
 import { errorText, waitFor } from "@systole/sdk";
-import { Client } from "pg";
-import type { Account } from "./account.js";
+import { Client, type ClientConfig, DatabaseError, escapeLiteral } from "pg";
+import { pinned, type Settings } from "./contract.js";
+import type { Installation } from "./installation.js";
 import type { Postmaster } from "./postmaster.js";
 import { AGENT_ROLE } from "./settings.js";
 
-/** Whatever the operator has set for all sessions. */
-const OPTIONS = Object.entries({
-  search_path: "pg_catalog",
-  statement_timeout: 0,
-  idle_session_timeout: 0,
-  default_transaction_read_only: "off",
-  synchronous_commit: "local",
-  log_statement: "none",
-  log_min_duration_statement: -1,
-})
-  .map(([name, value]) => `-c ${name}=${value}`)
-  .join(" ");
+/** too_many_connections */
+const FULL = "53300";
+
+type Value = string | number | readonly string[];
+
+/** Runs a query, whose `$1` and so on stand for the values. */
+export type Ask = <Row>(text: string, values?: readonly Value[]) => Promise<readonly Row[]>;
+
+/** As libpq's `options`. */
+export function optionsOf(settings: Settings): string {
+  return Object.entries(settings)
+    .map(([name, value]) => `-c ${name}=${value.replaceAll(" ", "\\ ")}`)
+    .join(" ");
+}
+
+/** A connection for replication takes no parameters. */
+function filled(text: string, values: readonly Value[]): string {
+  const literal = (value: Value): string =>
+    typeof value === "object"
+      ? `array[${value.map(escapeLiteral).join()}]::text[]`
+      : escapeLiteral(String(value));
+  return values.length === 0
+    ? text
+    : text.replaceAll(/\$(\d)/g, (_, place: string) => literal(values[Number(place) - 1] ?? ""));
+}
 
 /** The server has not answered in time. It may only be busy. */
 export class NoAnswer extends Error {
@@ -27,25 +41,40 @@ export class NoAnswer extends Error {
 
 export class Session {
   private open:
-    | { readonly pid: number; readonly client: Client; readonly ready: Promise<unknown> }
+    | { readonly pid: number; readonly client: Client; readonly ready: Promise<Client> }
     | undefined;
   /** The last query, which may have outlasted its caller. */
   private pending: Promise<unknown> = Promise.resolve();
 
-  constructor(private readonly account: Account) {}
+  constructor(
+    private readonly here: Installation,
+    private readonly database = "postgres",
+  ) {}
+
+  /** Each query gets a connection of its own. */
+  static once(here: Installation, postmaster: Postmaster, database: string, signal: AbortSignal): Ask {
+    return <Row>(text: string, values?: readonly Value[]) => {
+      const session = new Session(here, database);
+      return session.rows<Row>(postmaster, text, signal, values).finally(() => session.end());
+    };
+  }
 
   async rows<Row>(
     postmaster: Postmaster,
     text: string,
     signal: AbortSignal,
-    values: readonly unknown[] = [],
+    values: readonly Value[] = [],
   ): Promise<readonly Row[]> {
     const ask = async (): Promise<readonly Row[]> => {
       // One that was given up while it waited is not sent, so that a server which hangs collects no queries.
       signal.throwIfAborted();
-      const { client, ready } = this.connect(postmaster);
-      await ready;
-      return (await client.query(text, [...values])).rows as Row[];
+      const options = optionsOf(pinned("session", await this.here.version(signal)));
+      const client = await this.connect(postmaster, { options }).catch((error: unknown) => {
+        if (!(error instanceof DatabaseError && error.code === FULL)) throw error;
+        // Those for replication are counted apart.
+        return this.connect(postmaster, { options, replication: "database" });
+      });
+      return (await client.query(filled(text, values))).rows as Row[];
     };
     if (this.open !== undefined && this.open.pid !== postmaster.pid) this.close();
     const asked = this.pending.then(ask);
@@ -62,28 +91,39 @@ export class Session {
     [this.open, this.pending] = [undefined, Promise.resolve()];
   }
 
-  private connect({ pid, port, socketDirectory }: Postmaster): NonNullable<Session["open"]> {
-    if (this.open !== undefined) return this.open;
+  /** Says goodbye, or the server would log a lost connection. */
+  private end(): void {
+    void this.open?.client.end().catch(() => undefined);
+  }
+
+  private connect(
+    { pid, port, socketDirectory }: Postmaster,
+    more: ClientConfig & { replication?: string },
+  ): Promise<Client> {
+    if (this.open !== undefined) return this.open.ready;
     const socket = new Socket();
     const client = new Client({
       stream: () => socket,
       // Otherwise a server that asks for a password would get one from root's .pgpass.
       password: () => Promise.reject(new Error("pg_hba.conf lacks Systole's lines")),
       user: AGENT_ROLE,
-      database: "postgres",
+      database: this.database,
       application_name: "systole",
-      options: OPTIONS,
       ssl: false,
+      ...more,
     });
     const drop = (): void =>
       void (this.open?.client === client && ((this.open = undefined), client.connection.stream.destroy()));
-    const ready = this.account.withSocket(join(socketDirectory, `.s.PGSQL.${port}`), (held) => {
-      if (socket.destroyed) throw new Error("the connection was closed");
-      // The client knows only the directory of a socket, and adds the name itself.
-      socket.connect = (): Socket => Socket.prototype.connect.call(socket, held);
-      return client.on("error", drop).connect();
-    });
+    const ready = this.here.account
+      .withSocket(join(socketDirectory, `.s.PGSQL.${port}`), (held) => {
+        if (socket.destroyed) throw new Error("the connection was closed");
+        // The client knows only the directory of a socket, and adds the name itself.
+        socket.connect = (): Socket => Socket.prototype.connect.call(socket, held);
+        return client.on("error", drop).connect();
+      })
+      .then(() => client);
     ready.catch(drop);
-    return (this.open = { pid, client, ready });
+    this.open = { pid, client, ready };
+    return ready;
   }
 }

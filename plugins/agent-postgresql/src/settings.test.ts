@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
 import { RecordingLogger } from "@systole/sdk/testkit";
 import { expect, it, onTestFinished } from "vitest";
+import { confirmersIn, standbyNames, writeRole } from "./auto-conf.js";
 import { Installation, pathsOf } from "./installation.js";
-import { confirmersIn, connectionTo, standbyNames, writeRole } from "./settings.js";
+import { connectionTo } from "./settings.js";
 
 const parameterFiles = { password: "/etc/ha.d/postgresql.password" };
 

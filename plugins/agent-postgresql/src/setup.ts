@@ -4,6 +4,8 @@ import { type Admission, errorText, type Release, type ServiceProposal } from "@
 import { everyProcess } from "@systole/sdk/node";
 import { removeAccess } from "./access.js";
 import { Account, isRoot, nameOfUser, ofProcess, userOf } from "./account.js";
+import { writeRole } from "./auto-conf.js";
+import { checkDatabases, checkSettings } from "./checks.js";
 import { isMountPoint, isStandby, isUsed, kept } from "./data-directory.js";
 import { identityOf } from "./identity.js";
 import {
@@ -16,8 +18,10 @@ import {
 } from "./debian.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
 import { findPostmaster } from "./postmaster.js";
-import { compare, factsOfPrimary, majorVersion, routeTo } from "./primary-facts.js";
-import { AGENT_ROLE, configured, REPLICATION_ROLE, serverFile, writeRole } from "./settings.js";
+import { compare, factsOfPrimary, routeTo } from "./primary-facts.js";
+import { AGENT_ROLE, configured, REPLICATION_ROLE, serverFile } from "./settings.js";
+import type { AskIn } from "./survey.js";
+import { asOwner, whyNotTaken } from "./takeover.js";
 
 const OLDEST_VERSION = 15;
 const PROGRAMS = ["postgres", "pg_controldata", "pg_basebackup", "pg_rewind", "psql"];
@@ -41,7 +45,7 @@ export async function propose(
   if (parameters === undefined || others.length > 0)
     throw new Error(`name one of the databases on this machine: --service ${choices}`);
   const here = installationOf(parameters, host);
-  const { data, config } = here.paths;
+  const { data } = here.paths;
   const [problem] = await problemsOf(here, signal);
   if (problem !== undefined) throw new Error(problem);
   if ((await identityOf(here)) === undefined) throw new Error(`${data} has no database; create one`);
@@ -50,10 +54,9 @@ export async function propose(
       `${data} is a standby; run this on the machine with the primary, or remove its standby.signal if there is none any more`,
     );
   const postmaster = await findPostmaster(here);
-  if (postmaster !== undefined && String(postmaster.port) !== (await configured(here, "port", signal)))
-    throw new Error(
-      `PostgreSQL uses the port ${postmaster.port}, which is not that of its configuration; write all its settings into ${join(config, "postgresql.conf")}`,
-    );
+  const askIn = asOwner(here, postmaster, signal);
+  const refusal = await whyNotTaken(here, postmaster, askIn("postgres"), signal);
+  if (refusal !== undefined) throw new Error(refusal);
   const unit =
     parameters["cluster"] === undefined && postmaster !== undefined
       ? await unitOf(here, postmaster.pid, signal)
@@ -62,10 +65,7 @@ export async function propose(
     `The database in ${data} stays as it is, and becomes the primary. PostgreSQL is restarted once, and only Systole starts it from now on.`,
     `It gets the roles ${AGENT_ROLE} and ${REPLICATION_ROLE}, and listens on all addresses, with TLS. Which clients may connect is still up to ${await configured(here, "hba_file", signal)}.`,
     ...(unit === undefined ? [] : [`Run \`systemctl disable ${unit}\` on each machine.`]),
-    ...(config === data
-      ? ["Its configuration is among the data, so later changes must be made on each node."]
-      : []),
-    ...(await remarksOf(here, signal)).map((remark) => `Note: ${remark}.`),
+    ...(await remarksOf(here, askIn, signal)).map((remark) => `Note: ${remark}.`),
   ];
   return { parameters, secrets: ["password"], notes };
 }
@@ -118,7 +118,7 @@ export async function problemsOf(here: Installation, signal: AbortSignal): Promi
         `there is no ${path} for the account ${user}; install the same version of PostgreSQL on each node`,
       ];
   if (!isRoot()) return [];
-  const version = await majorVersion(here, signal);
+  const version = await here.version(signal);
   if (version < OLDEST_VERSION)
     return [`PostgreSQL ${version} is too old; upgrade it to ${OLDEST_VERSION} or later`];
   return (await isMountPoint(here, data))
@@ -126,20 +126,19 @@ export async function problemsOf(here: Installation, signal: AbortSignal): Promi
     : [];
 }
 
-/** Settings that are outside the promise, and data that was kept. */
-export async function remarksOf(here: Installation, signal: AbortSignal): Promise<readonly string[]> {
-  const setting = (name: string): Promise<string> => configured(here, name, signal).catch(() => "");
-  const [commit, fsync, pages, level] = await Promise.all(
-    ["synchronous_commit", "fsync", "full_page_writes", "wal_level"].map(setting),
-  );
+/** What is outside the promise, and data that was kept. */
+export async function remarksOf(
+  here: Installation,
+  askIn: AskIn,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
   const [former, { config, user }] = [await kept(here, "data"), here.paths];
   return [
-    ["off", "local", "remote_write"].includes(commit ?? "") &&
-      `synchronous_commit is ${commit}, so a failure can lose acknowledged commits; set it to on`,
-    fsync === "off" && "fsync is off, so a power failure can destroy the data; set it to on",
-    pages === "off" && "full_page_writes is off, so a former primary cannot be rewound, and is copied anew",
-    level === "logical" &&
-      "logical replication slots stay on their node, so subscribers must be set up again after a failover",
+    ...(await checkSettings(here, signal).then(
+      ({ warnings }) => warnings,
+      () => [],
+    )),
+    ...(await checkDatabases(here, askIn, signal).catch(() => [])),
     !(await canTakeFromBoot(here)) &&
       `a boot starts PostgreSQL without Systole, because the account ${user} may not change ${join(config, "start.conf")}; write manual into it`,
     former.length > 0 && `former data is kept in ${former.join(", ")}; delete it when you no longer need it`,
@@ -155,9 +154,11 @@ export async function admit(
   const hadWork = await here.account.exists(work);
   try {
     // The copy makes the same checks later, so a primary that cannot be asked now refuses nothing.
-    const primary = await factsOfPrimary(here, await routeTo(here, nodes, signal), signal).catch(
-      (error: unknown) => errorText(error),
-    );
+    const primary = await factsOfPrimary(
+      here,
+      await routeTo(here, { addresses: nodes }, signal),
+      signal,
+    ).catch((error: unknown) => errorText(error));
     const warnings =
       typeof primary === "string"
         ? [`the primary cannot be asked yet, so the copy may have to wait: ${primary}`]
@@ -181,7 +182,7 @@ export async function release(
   const { account } = here;
   const { data, config, work } = here.paths;
   if (!(await account.exists(work)) || (await findPostmaster(here)) !== undefined) return [];
-  await account.remove(join(work, "pgpass"));
+  for (const name of ["pgpass", "unarchived", "forced"]) await account.remove(join(work, name));
   if ((await identityOf(here)) === undefined) return [`${data} has no complete database.`];
   const [signalFile, command] = [join(data, "standby.signal"), startCommand(here.paths)];
   const lastStart = (await account.textOf(join(data, "postmaster.opts"))) ?? "";

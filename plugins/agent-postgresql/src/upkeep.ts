@@ -1,30 +1,29 @@
 // The regular work beside a running server.
-import { timeLimit } from "@systole/sdk";
+import { type CopyState, timeLimit } from "@systole/sdk";
+import { restoreAccess } from "./access.js";
 import { ifRefused } from "./account.js";
-import type { Archive } from "./archive.js";
+import { type Archive, ARCHIVER, type Archiver } from "./archive.js";
+import { Comparison } from "./comparison.js";
 import { keepId } from "./identity.js";
 import { besideControlFile, loadCopies, type Postmaster, raisedSettings } from "./postmaster.js";
-import { verifierOf } from "./roles.js";
+import { ProfileWriter } from "./profile.js";
+import { admitRewind, setPassword } from "./roles.js";
 import type { Server } from "./server.js";
-import { REPLICATION_ROLE, writeRole } from "./settings.js";
+import type { Ask } from "./session.js";
+import { REPLICATION_ROLE } from "./settings.js";
+import { advanceSlot, advanceToStandbys, ARCHIVE_SLOT, keepSlots, slotOf } from "./slots.js";
 import { Stall } from "./stall.js";
 
-/** A slot only marks the log that a node still needs. No standby uses one, so none fails for lack of it. */
-const SLOT = "'systole_' || left(regexp_replace(lower(node), '[^a-z0-9]', '_', 'g'), 54)";
-const DROP_SLOTS = `select pg_drop_replication_slot(slot_name) from pg_replication_slots
-  where slot_name like 'systole\\_%' and slot_type = 'physical' and not active
-  and (restart_lsn is null or wal_status = 'lost' or slot_name not in (select ${SLOT} from unnest($1::text[]) as node))`;
-const CREATE_SLOTS = `select pg_create_physical_replication_slot(name, true) from (select distinct ${SLOT} as name from unnest($1::text[]) as node) as wanted
-  where name not in (select slot_name from pg_replication_slots)`;
-const ADVANCE_SLOTS = `select pg_replication_slot_advance(slot_name, flush_lsn)
-  from (select split_part(application_name, '/', 1) as node, min(flush_lsn) as flush_lsn from pg_stat_replication
-    where usename = '${REPLICATION_ROLE}' group by 1) as standby
-  join pg_replication_slots on slot_name = ${SLOT} where flush_lsn > restart_lsn`;
-
 const CHECKPOINT_MS = 3_600_000;
+/** For so long after its profile has changed, a primary helps its standbys to synchronize failover slots. */
+const SYNCHRONIZE_MS = 60_000;
+const LACKS_LINES = `select from pg_hba_file_rules having not bool_or('${REPLICATION_ROLE}' = any (user_name))`;
 
 export class Upkeep {
   readonly stall: Stall;
+  /** One of them is set, by the last role of the server. */
+  profile: ProfileWriter | undefined;
+  private comparison: Comparison | undefined;
   private receiver: number | null = null;
   private passwordSetIn: number | undefined;
 
@@ -35,81 +34,117 @@ export class Upkeep {
     this.stall = new Stall(server.here);
   }
 
-  async run(others: readonly string[], signal: AbortSignal): Promise<void> {
+  /** What it has found out about a server that runs. */
+  findings(isPrimary: boolean): Partial<CopyState> {
+    const { profile, archive, stall } = this;
+    if (isPrimary) void profile?.refreshIfChanged().catch(() => undefined);
+    const found = isPrimary
+      ? {
+          notice: profile && `${profile.digest ?? ""} ${archive.unarchived ?? ""}`,
+          trouble: archive.trouble ?? profile?.trouble(),
+          unreplicated: profile?.unreplicated(),
+        }
+      : { lacks: this.comparison?.lacks(), cannotFollow: stall.cannotFollow, reason: stall.unreachable };
+    return Object.fromEntries(Object.entries(found).filter(([, value]) => value !== undefined));
+  }
+
+  async run(others: readonly string[], notice: string | undefined, signal: AbortSignal): Promise<void> {
     const { server } = this;
-    const postmaster = await server.running();
+    const [postmaster, ask] = [await server.running(), server.asker(signal)];
     // The server keeps its rules while the operator's file cannot be read, and `test` reports that.
     await loadCopies(server.here, postmaster).catch(ifRefused);
     if (!postmaster.isOpen) return this.stall.watchClosed(server.source);
     await keepId(server.here).catch(ifRefused);
-    const isStandby = server.observer.last?.isStandby !== false;
     await this.noteSettings(postmaster, signal);
-    await server.rows(DROP_SLOTS, signal, [isStandby ? [] : others]);
-    if (isStandby) return this.ofStandby(postmaster, signal);
+    if (server.observer.last?.isStandby === false) await this.ofPrimary(postmaster, others, signal);
+    else await this.ofStandby(notice, signal);
+    if ((await ask(LACKS_LINES)).length > 0)
+      await restoreAccess(server.here, signal).then(() => server.reload(signal));
+  }
+
+  private async ofPrimary(
+    { pid }: Postmaster,
+    others: readonly string[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { server, archive } = this;
+    const [{ here }, ask] = [server, server.asker(signal)];
+    const { archives, followers, hasFailoverSlots } = server.observer.last ?? {};
     this.stall.forget();
+    [this.profile, this.comparison] = [this.profile ?? new ProfileWriter(server), undefined];
+    const { profile } = this;
+    if (archives) await archive.tend((await ask<Archiver>(ARCHIVER))[0] as Archiver);
+    else archive.forget();
+    await keepSlots(ask, others.map(slotOf));
+    await advanceToStandbys(ask);
+    await server.keepRole(signal);
+    void profile.refresh();
     // The one that a promotion begins is spread over minutes, in which a former primary cannot be rewound.
     if (server.needsCheckpoint) void server.checkpoint(timeLimit(CHECKPOINT_MS)).catch(() => undefined);
     server.needsCheckpoint = false;
-    if (this.passwordSetIn !== postmaster.pid) await this.setPassword(signal);
-    this.passwordSetIn = postmaster.pid;
-    await server.rows(ADVANCE_SLOTS, signal);
-    await server.rows(CREATE_SLOTS, signal, [others]);
+    if (this.passwordSetIn !== pid) await setPassword(here, ask);
+    this.passwordSetIn = pid;
+    await admitRewind(ask, Object.keys(followers ?? {}).length < others.length);
+    // A standby can keep a slot only when that has passed such a record.
+    if (hasFailoverSlots && here.host.clock.nowMs() - profile.changedAtMs < SYNCHRONIZE_MS)
+      await ask("select pg_log_standby_snapshot()");
   }
 
-  private async ofStandby(postmaster: Postmaster, signal: AbortSignal): Promise<void> {
-    const { server } = this;
-    const { role, observer, here } = server;
-    void this.archive.flush(signal);
-    // ALTER SYSTEM may have changed the role.
-    if (
-      role !== undefined &&
-      observer.last?.connection !== role["primary_conninfo"] &&
-      (await writeRole(here, role))
-    )
-      await server.reload(signal);
-    const [{ isPaused = false } = {}] = await server.rows<{ isPaused: boolean }>(
-      `select pg_is_wal_replay_paused() as "isPaused"`,
-      signal,
-    );
+  private async ofStandby(notice: string | undefined, signal: AbortSignal): Promise<void> {
+    const { server, archive } = this;
+    const ask = server.asker(signal);
+    [this.profile, this.comparison] = [undefined, this.comparison ?? new Comparison(server)];
+    archive.forget();
+    void archive.flush(signal);
+    await server.keepRole(signal);
+    const isPaused = (await ask("select where pg_is_wal_replay_paused()")).length > 0;
     // It has paused because the primary has higher limits. Going on ends the server, and the next one starts with those.
     if (isPaused && (await this.besideControlFile(1, signal)).length > 0)
-      await server.rows("select pg_wal_replay_resume()", signal);
-    const { position, receiver = null } = observer.last ?? {};
-    this.stall.watch(
-      server.source,
-      [postmaster.pid, position],
-      receiver === null || receiver !== this.receiver,
-    );
+      await ask("select pg_wal_replay_resume()");
+    const {
+      position = 0,
+      receiver = null,
+      isIdle = false,
+      awaitsQuery = false,
+      archives,
+    } = server.observer.last ?? {};
+    const asksForLog = receiver === null ? isIdle : receiver !== this.receiver;
+    this.stall.watch(isPaused || awaitsQuery ? undefined : server.source, position, asksForLog);
     this.receiver = receiver;
+    const [digest, unarchived] = notice?.split(" ") ?? [];
+    if (digest) void this.comparison?.refresh(digest);
+    // Without a primary it keeps what it has.
+    await keepSlots(ask, archives && unarchived !== "" ? [ARCHIVE_SLOT] : []);
+    if (unarchived) await this.keepUnarchived(ask, Number(unarchived));
+  }
+
+  private async keepUnarchived(ask: Ask, position: number): Promise<void> {
+    await this.archive.noteUnarchived(position);
+    await advanceSlot(ask, ARCHIVE_SLOT, position);
   }
 
   private async noteSettings(postmaster: Postmaster, signal: AbortSignal): Promise<void> {
-    const pending = await this.server.rows<{ name: string }>(
+    const rows = await this.server.asker(signal)<{ name: string }>(
       "select name from pg_settings where pending_restart",
-      signal,
     );
     const raised = raisedSettings(postmaster);
+    // No restart changes what is on the command line for another reason.
+    const isPinned = (name: string): boolean =>
+      !raised.includes(name) && postmaster.args.some((word) => word.startsWith(`--${name}=`));
     const lowered =
       raised.length === 0
         ? []
         : (await this.besideControlFile(-1, signal)).filter((name) => raised.includes(name));
-    this.server.observer.pendingSettings = [...new Set([...pending.map(({ name }) => name), ...lowered])];
+    this.server.observer.pendingSettings = [
+      ...new Set([...rows.flatMap(({ name }) => (isPinned(name) ? [] : name)), ...lowered]),
+    ];
   }
 
   private async besideControlFile(sign: 1 | -1, signal: AbortSignal): Promise<readonly string[]> {
     const { server } = this;
     const valueOf = async (name: string): Promise<string | undefined> =>
-      (await server.rows<{ value: string }>("select current_setting($1) as value", signal, [name]))[0]?.value;
+      (await server.asker(signal)<{ value: string }>("select current_setting($1) as value", [name]))[0]
+        ?.value;
     return (await besideControlFile(server.here, sign, valueOf, signal)).map(([name]) => name);
-  }
-
-  private async setPassword(signal: AbortSignal): Promise<void> {
-    const { server } = this;
-    const verifier = await verifierOf(server.here);
-    const same = await server.rows("select from pg_authid where rolname = $1 and rolpassword = $2", signal, [
-      REPLICATION_ROLE,
-      verifier,
-    ]);
-    if (same.length === 0) await server.rows(`alter role ${REPLICATION_ROLE} password '${verifier}'`, signal);
   }
 }

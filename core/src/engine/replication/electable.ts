@@ -29,6 +29,8 @@ export function stayingPeers(facts: Pick<Facts, "peers">): readonly HeardPeer[] 
 }
 
 function whyNotSealed({ name, report, isMaintained }: HeardPeer): string | undefined {
+  if (report.data === "foreign" && report.isNew === true)
+    return `${name} has data, but has lost the state directory that says which`;
   if (report.data !== "current") return `${name} has other data now`;
   if (isMaintained) return `the copy on ${name} is in maintenance`;
   if (report.cannotSave === true) return `${name} ${CANNOT_SAVE}`;

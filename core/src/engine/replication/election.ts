@@ -171,7 +171,7 @@ export function forcedStep(facts: Facts, memory: Memory): ReplicaStep {
 
 function foundStep({ copy }: Facts, memory: Memory): ReplicaStep | undefined {
   if (copy.server !== "stopped") return { kind: "stop", urgent: false };
-  return memory.isFounded ? undefined : { kind: "found" };
+  return memory.isFounded ? undefined : { kind: "found", isForced: memory.order === "promote" };
 }
 
 export function hasOpenBallot({ self, note }: Facts): boolean {

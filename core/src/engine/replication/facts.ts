@@ -84,6 +84,13 @@ export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemo
   readonly confirmers?: Confirmers | undefined;
   readonly obstacle?: string | undefined;
   readonly restartFor?: string | undefined;
+  readonly isDormant?: boolean | undefined;
+  readonly port?: number | undefined;
+  readonly notice?: string | undefined;
+  readonly trouble?: string | undefined;
+  readonly lacks?: string | undefined;
+  readonly subscribers?: readonly string[] | undefined;
+  readonly unreplicated?: string | undefined;
 }
 
 export interface Peer {
@@ -127,12 +134,18 @@ export type ReplicaStep =
   | { readonly kind: "remember"; readonly note: Note }
   /** Compare-and-set against `Facts.recorded`. */
   | { readonly kind: "record"; readonly ledger: Ledger }
-  | { readonly kind: "start" | "found" }
+  | { readonly kind: "start"; readonly mayBeDormant: boolean }
+  | { readonly kind: "found"; readonly isForced: boolean }
+  /** To the other copies that is no more than a pause of the primary. */
+  | { readonly kind: "restart" }
   | { readonly kind: "stop"; readonly urgent: boolean }
   | { readonly kind: "follow"; readonly source: CopySource | undefined }
   | { readonly kind: "lead" | "confirm"; readonly confirmers: Confirmers }
   | { readonly kind: "rewind" | "copy"; readonly source: CopySource; readonly ballot: Ballot }
   | { readonly kind: "wait"; readonly state: ReplicaState; readonly why?: string | undefined };
+
+/** `promote`: see `forcedStep`. `copy`: the data is replaced, whatever it is. `restart`: of the primary, which stays that. */
+export type Order = "promote" | "copy" | "restart";
 
 /** What a daemon remembers between steps. Losing it costs only time. */
 export interface Memory {
@@ -148,13 +161,15 @@ export interface Memory {
   completeSinceMs: number | undefined;
   /** Those for which `confirm` has last succeeded. */
   confirmed: Confirmers | undefined;
+  /** The same, but also while that server is being stopped. */
+  enforced: Confirmers | undefined;
   /** By node: when the primary last saw its standby stream, or began to expect that. */
   readonly streamedAtMs: Map<string, number>;
   standsBackUntilMs: number;
   /** The data was prepared by `found`. */
   isFounded: boolean;
   /** What an operator has asked for, until it has begun. */
-  order: "promote" | "copy" | undefined;
+  order: Order | undefined;
   /** How a rewind or copy has ended, until the note says so. */
   replaced: Ballot | "impossible" | undefined;
 }

@@ -34,6 +34,12 @@ export function isFit(facts: Facts, memory: Memory): boolean {
   );
 }
 
+/** For placement, which promotes the copy with the highest, but none below 0. */
+export function scoreOf({ mayLead, state, isDormant, lacks }: Report): number {
+  if (!mayLead) return -1;
+  return state === "primary" || isDormant === true ? 2 : Number(lacks === undefined);
+}
+
 export function givesWay(facts: Facts): boolean {
   const isBetter = ({ mayLead, obstacle }: Report): boolean => mayLead && obstacle === undefined;
   return facts.copy.obstacle !== undefined && sealable(facts).some(({ report }) => isBetter(report));

@@ -61,7 +61,8 @@ export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
     (one) =>
       whyNotElectable(candidacyOf(one, copies, ledger), syncSet) ??
       whyNoRecord ??
-      (primary && whyBehind(one, primary, covers(namesOf(candidates), syncSet))),
+      (primary && whyBehind(one, primary, covers(namesOf(candidates), syncSet))) ??
+      (primary && one.report.lacks && `${one.name} lacks ${one.report.lacks}`),
   );
   const primaries = candidates.flatMap(({ name }, index) => (obstacles[index] === undefined ? name : []));
   if (primaries.length > 0) return { primaries };

@@ -11,6 +11,7 @@ import {
   drainStep,
   type Facts,
   type HeardPeer,
+  isEstablished,
   type Memory,
   nameOf,
   type Note,
@@ -46,6 +47,7 @@ export function primaryStep(facts: Facts, syncSet: SyncSet, memory: Memory): Rep
     return unsavedStep(facts, syncSet) ?? revise(facts, syncSet, weakerThan(wanted, syncSet));
   if (!isSameConfirmers(memory.confirmed, wanted) || !isSameConfirmers(copy.confirmers, wanted))
     return { kind: "confirm", confirmers: wanted };
+  if (memory.order === "restart") return { kind: "restart" };
   // Where no standby takes over by itself, stating nothing lets the primary go on without asking anybody.
   const stated = canAgreeWithoutOne(facts) ? wanted : NO_CONFIRMERS;
   const lacksEra = isOfFormerEra(syncSet, facts) || (facts.hasConsensus && syncSet.era === undefined);
@@ -69,11 +71,12 @@ function unsavedStep(facts: Facts, before: SyncSet): ReplicaStep | undefined {
 }
 
 /** For a primary that hangs, and so will not be sealed: states the standbys that it has so far only enforced. Undefined: there are none. */
-export function handOverStep(facts: Facts, { confirmed }: Memory): ReplicaStep | undefined {
-  const { syncSet } = facts.note;
-  const isUnstated = syncSet?.count === 0 && confirmed !== undefined && confirmed.count > 0;
-  return isUnstated && !facts.cannotSave && !canAgreeWithoutOne(facts)
-    ? revise(facts, syncSet, confirmed)
+export function handOverStep(facts: Facts, { enforced }: Memory): ReplicaStep | undefined {
+  const { self, note, cannotSave } = facts;
+  if (!isEstablished(note) || note.ballot.leader !== self || cannotSave || canAgreeWithoutOne(facts))
+    return undefined;
+  return note.syncSet.count === 0 && enforced !== undefined && enforced.count > 0
+    ? revise(facts, note.syncSet, enforced)
     : undefined;
 }
 

@@ -77,5 +77,12 @@ export const readReport = fromJson(
     confirmers: maybe(fields<Confirmers>(CONFIRMERS)),
     obstacle: maybe(text),
     restartFor: maybe(text),
+    isDormant: flag,
+    port: maybe(count),
+    notice: maybe(text),
+    trouble: maybe(text),
+    lacks: maybe(text),
+    subscribers: maybe(listOf(text)),
+    unreplicated: maybe(text),
   }),
 );

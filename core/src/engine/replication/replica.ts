@@ -13,7 +13,7 @@
 //
 // Invariants, which hold under any timing:
 // 1. Every acknowledged write is on the leader of the latest committed sync set, and on `count` of its `nodes`.
-// 2. A server is promoted only under a committed sync set of its own, and every start is a start as a standby.
+// 2. A server is promoted only under a committed sync set of its own, and every start is a start as a standby, or is put off.
 // 3. A copy that is sealed for a ballot never confirms a write of a lower one.
 // 4. A copy that counts is a prefix of the log of its `lineage`. Data is replaced only while the sync set does not count on it.
 // 5. No election ends while a fork is known, or while a later sync set may have been lost. Only a forced promotion gives up a write.
@@ -69,6 +69,7 @@ export class Replica {
     fetching: undefined,
     completeSinceMs: undefined,
     confirmed: undefined,
+    enforced: undefined,
     streamedAtMs: new Map(),
     standsBackUntilMs: -Infinity,
     isFounded: false,
@@ -88,7 +89,6 @@ export class Replica {
   /** The ballot in which a write was confirmed since the promotion. */
   private serves: Ballot | undefined;
 
-  /** `promote`: see `forcedStep`. `copy`: the data is replaced, whatever it is. */
   order(order: Memory["order"]): void {
     this.memory.order = order;
   }
@@ -111,6 +111,7 @@ export class Replica {
     this.isEnding = false;
     this.stoppedSinceMs = copy.server === "stopped" ? (this.stoppedSinceMs ?? nowMs) : undefined;
     if (!this.expectsServer) this.forgetServer(nowMs);
+    if (!this.expectsServer) memory.enforced = undefined;
     if (copy.server === "running") this.failures.succeeded("start");
     if (copy.isDrained === true && memory.source === undefined) memory.sealedFor = note.ballot;
     if (copy.receivedUpTo !== undefined && memory.source === undefined) memory.detachedFor = note.ballot;
@@ -145,7 +146,7 @@ export class Replica {
 
   /** Whether a step under way must be aborted, because `next` has returned another. */
   static supersedes(next: ReplicaStep, running: ReplicaStep): boolean {
-    if (running.kind === "lead") return next.kind === "stop";
+    if (running.kind === "lead" || running.kind === "restart") return next.kind === "stop";
     if (running.kind === "stop") return next.kind === "stop" && next.urgent && !running.urgent;
     const waits = ["record", "confirm", "rewind", "copy"].includes(running.kind);
     return waits && JSON.stringify(next) !== JSON.stringify(running);
@@ -155,7 +156,7 @@ export class Replica {
   begins(step: ReplicaStep, nowMs: number): void {
     const { memory } = this;
     if (step.kind === "follow") memory.source = "unknown";
-    if (step.kind === "confirm") memory.confirmed = undefined;
+    if (step.kind === "confirm") memory.confirmed = memory.enforced = undefined;
     if (["start", "stop", "rewind", "copy"].includes(step.kind)) {
       this.forgetServer(nowMs);
       [this.mayRun, this.expectsServer] = [true, false];
@@ -185,8 +186,13 @@ export class Replica {
         memory.streamedAtMs.clear();
         for (const node of step.confirmers.nodes) memory.streamedAtMs.set(node, nowMs);
         return;
+      case "restart":
+        memory.streamedAtMs.clear();
+        memory.order = undefined;
+        return;
       case "confirm":
-        [memory.confirmed, this.serves] = [step.confirmers, note.ballot];
+        memory.confirmed = memory.enforced = step.confirmers;
+        this.serves = note.ballot;
         return;
       case "rewind":
       case "copy":
@@ -204,6 +210,7 @@ export class Replica {
   }
 
   failed({ kind }: ReplicaStep, reason: string, nowMs: number): void {
+    if (kind === "restart") this.memory.order = undefined;
     this.failures.note(kind, reason, nowMs);
   }
 
@@ -213,7 +220,7 @@ export class Replica {
     const [data, isPrimary] = [dataOf(facts), this.isServing(facts)];
     const failure = isPrimary ? undefined : this.whyFailed(facts);
     const { ballot, syncSet, copyId, forks, wasRemoved } = note;
-    const { position, progress, obstacle, restartFor, isClosed } = copy;
+    const { position, progress, obstacle, restartFor, isClosed, trouble, lacks, subscribers, notice } = copy;
     const isAvailable = data === "current" && wish !== "stopped" && failure === undefined;
     const isOffered = isAvailable && wish !== "leaving" && !givesWay(facts);
     const isApplying = !isSealed(facts, memory) && isSameBallot(memory.detachedFor, ballot);
@@ -240,18 +247,32 @@ export class Replica {
       obstacle,
       restartFor,
       isClosed,
+      trouble,
+      lacks,
+      subscribers,
+      notice,
+      ...(copy.isDormant === true && ballot.leader === facts.self && { isDormant: true }),
       ...(livePrimary(facts) === undefined && { latestWriteMs: copy.latestWriteMs }),
       ...(isPrimary && this.ofPrimary(facts)),
     };
   }
 
   private ofPrimary({ copy, nowMs }: Facts): Partial<Report> & Pick<Report, "state"> {
-    const { followers, stuckFollowers, confirmers = this.memory.confirmed } = copy;
+    const { followers, stuckFollowers, confirmers = this.memory.confirmed, port, unreplicated } = copy;
     const [waits, failure] = [this.unconfirmed.reason(nowMs), this.failures.reason(nowMs)];
     const outage =
       this.stall.reason(nowMs) ??
       (waits && failure ? `${waits}, and it cannot go on alone: ${failure}` : waits);
-    return { state: "primary", why: undefined, followers, stuckFollowers, confirmers, outage };
+    return {
+      state: "primary",
+      why: undefined,
+      followers,
+      stuckFollowers,
+      confirmers,
+      outage,
+      port,
+      unreplicated,
+    };
   }
 
   /** An election has more patience with a slow standby than a primary has. */
@@ -263,7 +284,8 @@ export class Replica {
 
   /** What a copy still saves while a step of its agent hangs, because the others may need its agreement. */
   noteBesideStep(facts: Facts): ReplicaStep | undefined {
-    const step = this.stall.reason(facts.nowMs) === undefined ? undefined : learnStep(facts);
+    if (this.stall.reason(facts.nowMs) === undefined) return undefined;
+    const step = learnStep(facts) ?? (this.isServing(facts) ? undefined : handOverStep(facts, this.memory));
     return step && this.failures.isHeld(step.kind, facts.nowMs) ? undefined : step;
   }
 
@@ -309,7 +331,7 @@ export class Replica {
     const runs = copy.server !== "stopped" && copy.server !== "unmanaged";
     const isStalled = stall.reason(nowMs) !== undefined;
     const stop = (urgent: boolean): ReplicaStep =>
-      (isStalled && this.isServing(facts) ? handOverStep(facts, memory) : undefined) ?? {
+      (isStalled ? handOverStep(facts, memory) : undefined) ?? {
         kind: "stop",
         urgent: urgent || isStalled,
       };
@@ -327,6 +349,9 @@ export class Replica {
   private serverStep(facts: Facts, syncSet: SyncSet): ReplicaStep | undefined {
     const { self, copy, note, nowMs } = facts;
     if (copy.server === "unmanaged") return { kind: "stop", urgent: false };
+    const mayBeDormant = note.ballot.leader === self;
+    // Another candidate may have to fetch its log.
+    if (copy.isDormant === true && !mayBeDormant) return { kind: "start", mayBeDormant };
     if (copy.server !== "stopped") return undefined;
     const hasJustLed =
       note.lineage?.leader === self && nowMs - (this.stoppedSinceMs ?? 0) < REPLICATION_LIMITS.holdStartMs;
@@ -334,7 +359,7 @@ export class Replica {
       livePrimary(facts) === undefined && (syncSet.leader !== self || canElectWithoutSelf(facts, syncSet));
     return hasJustLed && isOthersTurn
       ? wait("recovering", "it starts when another copy has been promoted")
-      : { kind: "start" };
+      : { kind: "start", mayBeDormant };
   }
 
   private forgetServer(nowMs: number): void {

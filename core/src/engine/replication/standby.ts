@@ -44,7 +44,8 @@ export function replaceStep(facts: Facts, syncSet: SyncSet, memory: Memory): Rep
   if (primary === undefined) return wait("waiting", NO_PRIMARY);
   // The new data may lack the last writes that this copy has confirmed.
   if (confirmerOn(self, syncSet) !== undefined) return wait("waiting", `${primary.name} still counts on it`);
-  return { kind: note.replacing, source: sourceOf(primary, facts), ballot: ballotOf(syncSet) };
+  const source = { ...sourceOf(primary, facts), port: primary.report.port };
+  return { kind: note.replacing, source, ballot: ballotOf(syncSet) };
 }
 
 function replace(facts: Facts, replacing: "rewind" | "copy"): ReplicaStep {
@@ -72,7 +73,7 @@ export function standbyStep(facts: Facts, memory: Memory): ReplicaStep {
   const leader = heardPeers(facts).find(({ name }) => name === note.ballot.leader);
   const source = leader && sourceOf(leader, facts);
   if (isEstablished(note)) {
-    if (source === undefined) return wait("waiting", "there is no primary");
+    if (source === undefined) return wait("waiting", copy.reason ?? "there is no primary");
     // An election follows, for which it must be drained.
     if (leader?.report.isStopped === true)
       return drainStep(facts, memory) ?? wait("recovering", "there is no primary");

@@ -50,6 +50,10 @@ function copyView(peer: Peer, primary: Report | undefined): ReplicaView {
     obstacle,
     restartFor,
     latestWriteMs,
+    trouble,
+    lacks,
+    subscribers,
+    unreplicated,
   } = report ?? {};
   const name = report ? nameOf(peer) : (confirmerOn(node, primary?.confirmers) ?? node);
   const lagBytes = primary?.followers?.[name];
@@ -60,6 +64,7 @@ function copyView(peer: Peer, primary: Report | undefined): ReplicaView {
     isCurrent: report?.data === "current",
     mayLead,
     ...defined({ why, progress, position, lagBytes, obstacle, restartFor, latestWriteMs }),
+    ...defined({ trouble, lacks, subscribers, unreplicated }),
   };
 }
 

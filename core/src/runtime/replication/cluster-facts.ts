@@ -2,6 +2,7 @@
 // value in the cluster record.
 import type { ClusterView } from "../../engine/index.js";
 import type { Facts, Peer, Report } from "../../engine/replication/facts.js";
+import { scoreOf } from "../../engine/replication/fitness.js";
 import { readLedger, readReport } from "../../engine/replication/read.js";
 import { isSameBallot, type Ledger } from "../../engine/replication/sync-set.js";
 import { type Attributes, type ClusterValues } from "../../ports/index.js";
@@ -29,8 +30,12 @@ export const REPORT_PREFIX = "replica-report.";
 const FIGURES_MS = 2000;
 const LONGEST_SENTENCE = 400;
 
+function shortened(_key: string, value: unknown): unknown {
+  return typeof value === "string" ? value.slice(0, LONGEST_SENTENCE) : value;
+}
+
 export class ClusterFacts {
-  /** The attribute with the promotion score: 2 for the primary, 1 for a standby that may be promoted, else -1. */
+  /** The attribute with the promotion score. */
   readonly scoreName: string;
   private readonly reportName: string;
   private readonly key: string;
@@ -106,17 +111,8 @@ export class ClusterFacts {
     if (typeof inWords === "string" && inWords === this.last.inWords && nowMs - this.last.atMs < FIGURES_MS)
       return;
     this.last = { inWords, atMs: nowMs };
-    const score = report && (report.mayLead ? (report.state === "primary" ? 2 : 1) : -1);
-    this.write(
-      this.reportName,
-      report &&
-        JSON.stringify({
-          ...report,
-          why: report.why?.slice(0, LONGEST_SENTENCE),
-          outage: report.outage?.slice(0, LONGEST_SENTENCE),
-        }),
-    );
-    this.write(this.scoreName, score?.toString());
+    this.write(this.reportName, report && JSON.stringify(report, shortened));
+    this.write(this.scoreName, report && String(scoreOf(report)));
   }
 
   /** Rejects unless it is done. */

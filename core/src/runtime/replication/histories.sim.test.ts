@@ -62,8 +62,12 @@ it.each([...PAIRS, "two nodes alone"] as const)(
   },
 );
 
-it.each([0, 6000])("moves a primary whose disk has hung for %i ms", async (forMs) => {
-  const { cluster, time, alpha, bravo } = await open("three nodes");
+it.each([
+  [0, "three nodes"],
+  [6000, "three nodes"],
+  [0, "two nodes alone"],
+] as const)("moves a primary whose disk has hung for %i ms, on %s", async (forMs, shape) => {
+  const { cluster, time, alpha, bravo } = await open(shape);
   bravo.server.isHung = true;
   await time.run(forMs);
   cluster.preferred = alpha;
@@ -165,4 +169,40 @@ it.each([true, false])("founds another database only if the resource was removed
     restart(cluster, node);
   }
   expect(await cluster.becomesWhole(16_000)).toBe(isRemoved);
+});
+
+it("restarts a primary in place, in the same term", async () => {
+  const { cluster, time, bravo } = await open("three nodes");
+  const { term } = cluster.view() ?? {};
+  let answer: unknown;
+  bravo.server.hasUnlogged = true;
+  void bravo.daemon?.replicas.order(SPEC.name, "restart").then((given) => (answer = given));
+  await time.run(5000);
+  expect(await cluster.becomesWhole()).toBe(true);
+  expect([answer, cluster.view(), bravo.server.hasUnlogged]).toMatchObject([
+    { ok: true },
+    { primary: "bravo", term },
+    true,
+  ]);
+});
+
+it("elects a dormant copy as it is, and wakes it for another candidate", async () => {
+  const { cluster, alpha, bravo } = await open("two nodes alone");
+  bravo.server.hasUnlogged = true;
+  for (const node of [alpha, bravo]) await cluster.stop(node);
+  restart(cluster, bravo);
+  expect([await cluster.serves(15_000), bravo.server.hasUnlogged]).toEqual([true, true]);
+  restart(cluster, alpha);
+  expect(await cluster.becomesWhole()).toBe(true);
+  cluster.preferred = alpha;
+  expect([await cluster.becomesWhole(), cluster.view()?.primary]).toEqual([true, "alpha"]);
+});
+
+it("calls no failover safe to a standby that lacks something, but takes it as a last resort", async () => {
+  const { cluster, time, alpha, bravo } = await open("two nodes and a witness");
+  alpha.server.lacks = "a library";
+  await time.run(3000);
+  expect(cluster.view()).toMatchObject({ isFailoverSafe: false, why: "alpha lacks a library" });
+  cluster.powerOff(bravo);
+  expect(await cluster.serves(15_000)).toBe(true);
 });

@@ -58,7 +58,7 @@ export class ReplicaKeeper {
   private wakeUp = (): void => undefined;
   private isWoken = false;
   private happenedAtMs = 0;
-  private upkeepAtMs = 0;
+  private lastUpkeep: { readonly atMs: number; readonly notice?: string | undefined } = { atMs: -Infinity };
   private watched: { readonly pid: number | undefined; readonly end: (() => void) | undefined } | undefined;
   private lastStep = "";
   private lastFailure: string | undefined;
@@ -236,6 +236,7 @@ export class ReplicaKeeper {
   private async perform(step: ReplicaStep, facts: KnownFacts, signal: AbortSignal): Promise<boolean> {
     const { agent, spec } = this.target;
     if (step.kind === "rewind") return agent.rewind(spec, step.source, signal);
+    if (step.kind === "start" && step.mayBeDormant && (await agent.keepDormant?.(spec, signal))) return true;
     if (step.kind === "save") {
       await this.disk.save(step.note);
       this.note = step.note;
@@ -247,7 +248,8 @@ export class ReplicaKeeper {
       });
       if (!result.ok) throw new Error(result.reason);
     } else if (step.kind === "record") await this.cluster.record(step.ledger, facts.recordedVersion, signal);
-    else if (step.kind === "found") await agent.found(spec, signal);
+    else if (step.kind === "found") await agent.found(spec, signal, step.isForced);
+    else if (step.kind === "restart") await agent.restart?.(spec, signal);
     else if (step.kind === "follow") await agent.follow(spec, step.source, signal);
     else if (step.kind === "copy") await agent.copy(spec, step.source, signal);
     else if ("confirmers" in step) await agent[step.kind](spec, step.confirmers, signal);
@@ -275,13 +277,16 @@ export class ReplicaKeeper {
     };
   }
 
-  private async upkeep({ copy, peers, nowMs, isMaintained }: KnownFacts): Promise<void> {
-    if (copy.server !== "running" || isMaintained || nowMs < this.upkeepAtMs || this.isWoken) return;
-    this.upkeepAtMs = nowMs + UPKEEP_MS;
+  private async upkeep(facts: KnownFacts): Promise<void> {
+    const [{ copy, peers, nowMs, isMaintained }, last] = [facts, this.lastUpkeep];
+    const { notice } = peers.find(({ name }) => name === facts.note.ballot.leader)?.report ?? {};
+    const isDue = nowMs >= last.atMs + UPKEEP_MS || (notice !== undefined && notice !== last.notice);
+    if (copy.server !== "running" || copy.isDormant || isMaintained || !isDue || this.isWoken) return;
+    this.lastUpkeep = { atMs: nowMs, notice };
     const { agent, spec } = this.target;
     const others = peers.map(({ name }) => name);
     await this.within(UPKEEP_MS, async (signal) =>
-      waitFor(Promise.resolve(agent.upkeep?.(spec, others, signal)), { signal }),
+      waitFor(Promise.resolve(agent.upkeep?.(spec, others, signal, notice)), { signal }),
     ).catch((error: unknown) => this.failed("maintain", errorText(error)));
   }
 

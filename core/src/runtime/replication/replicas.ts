@@ -1,5 +1,5 @@
 // The replicated resources of a node. Each has a keeper, which stands between placement and the resource's agent.
-import { hasWholeData, livePrimary } from "../../engine/replication/facts.js";
+import { hasWholeData, livePrimary, type Order } from "../../engine/replication/facts.js";
 import {
   type Copies,
   type CopyForecast,
@@ -30,10 +30,10 @@ export interface ReplicaDesk {
   /** The main process of this node's server. Undefined: none runs. */
   pidOf(resource: string): number | undefined;
   /**
-   * `promote`: this node's copy becomes the only one that counts, whatever is lost. `copy`: its data is replaced with the primary's. Resolves when that has
-   * begun, or was refused.
+   * `promote`: this node's copy becomes the only one that counts, whatever is lost. `copy`: its data is replaced with the primary's. `restart`: the primary is
+   * restarted where it is. Resolves when that has begun, or was refused.
    */
-  order(resource: string, order: "promote" | "copy"): Promise<Answer>;
+  order(resource: string, order: Order): Promise<Answer>;
 }
 
 const ORDER_MS = 60_000;
@@ -103,7 +103,7 @@ export class Replicas implements ReplicaDesk {
     return this.keepers.get(resource)?.keeper.facts?.copy.pid;
   }
 
-  async order(resource: string, order: "promote" | "copy"): Promise<Answer> {
+  async order(resource: string, order: Order): Promise<Answer> {
     const { keeper } = this.keepers.get(resource) ?? {};
     const reason =
       keeper === undefined ? `${resource} is not a replicated resource` : refusalOf(keeper, order);
@@ -163,11 +163,15 @@ function copiesOf({ cluster, report }: ReplicaKeeper): Copies & Pick<OfCluster, 
   };
 }
 
-function refusalOf({ facts, report }: ReplicaKeeper, order: "promote" | "copy"): string | undefined {
+function refusalOf({ facts, report, target }: ReplicaKeeper, order: Order): string | undefined {
   if (facts === undefined) return "the copy has not been inspected yet";
   const { self } = facts;
   const primary = report?.state === "primary" ? self : livePrimary(facts)?.name;
   if (facts.isMaintained) return "it is in maintenance";
+  if (order === "restart") {
+    if (target.agent.restart === undefined) return "its agent cannot restart a primary";
+    return primary === self ? undefined : `${self} does not have the primary`;
+  }
   if (order === "copy") {
     if (primary === self) return `${self} has the primary`;
     const outage = livePrimary(facts)?.report.outage;

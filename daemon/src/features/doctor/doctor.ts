@@ -114,9 +114,19 @@ export async function clusterFindings(
       ...riskSentences(risksIn(status.forecast))
         .filter(({ text }) => !findings.some((one) => one.text === text))
         .map(({ groups, text }) => newFinding("single-point-of-failure", groups, { reason: text })),
+      ...remarksIn(examinations),
       ...examinations.flatMap((one) => runtimeWarnings(one, parts.nowMs())),
     ],
   };
+}
+
+/** One that all nodes make is about the cluster. */
+function remarksIn(examinations: readonly Examination[]): readonly Finding[] {
+  return [...new Set(examinations.flatMap(({ remarks = [] }) => remarks))].flatMap((reason) => {
+    const finding = newFinding("database-remark", [], { reason });
+    const those = examinations.filter(({ remarks }) => remarks?.includes(reason));
+    return those.length === examinations.length ? finding : those.map(({ node }) => ({ ...finding, node }));
+  });
 }
 
 function runtimeWarnings({ node, runtime = "" }: Examination, nowMs: number): readonly Finding[] {

@@ -11,6 +11,7 @@ import { features } from "../../node/feature.js";
 import { PeerAlert } from "../../node/peers/cluster-status.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { checksOf, type NamedCheck } from "../../node/plugins/lone-providers.js";
+import { resourceRemarks } from "../../node/plugins/plugin-problems.js";
 import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { alertsIn } from "../../node/status/alerts.js";
 import { replicationOf } from "../../node/status/replication.js";
@@ -35,6 +36,8 @@ export const Examination = v.object({
       forMs: v.optional(v.number()),
     }),
   ),
+  /** Those of the agents of replicated resources. */
+  remarks: v.optional(v.array(v.string())),
   /** Of the running Systole, and of the packages that the resources come from. */
   versions: v.record(v.string(), v.string()),
   /** The version of the Node.js that runs the daemon. Those of 1.0 do not name it. */
@@ -100,10 +103,12 @@ export async function examineNode(
     ...clockFindings(parts.isClockSynchronised()),
     ...ofProgram({ version, build }),
   ];
+  const remarks = await resourceRemarks(loaded, ({ name }) => replicationOf(name, status) !== undefined);
   const packages = parts.isRoot ? await packageVersions(loaded) : {};
   return {
     node: status.node,
     findings,
+    remarks: remarks.map(({ message }) => message),
     versions: { ...packages, systole: version },
     ...(build && { runtime: build.runtime }),
   };

@@ -120,9 +120,17 @@ async function forecast(
 ): Promise<readonly Obstacle[]> {
   const costs = (await askCosts(runDir, node, [loss])) ?? [];
   return costs
-    .filter(({ of, groups }) => of === "service" && groups.some((group) => meant.includes(group)))
-    .map(({ cause, text: said }) => ({
-      name: cause === "copies" ? "failover-unsafe" : "group-unserved",
+    .filter(
+      ({ of, groups }) =>
+        of === "subscribers" || (of === "service" && groups.some((group) => meant.includes(group))),
+    )
+    .map(({ of, cause, text: said }) => ({
+      name:
+        of === "subscribers"
+          ? "subscribers-cut-off"
+          : cause === "copies"
+            ? "failover-unsafe"
+            : "group-unserved",
       text: said,
     }));
 }

@@ -86,7 +86,9 @@ function whyToStay(status: StatusDocument | undefined): string | undefined {
 
 async function whyNeeded({ node, groups }: StatusDocument, runDir: string): Promise<string | undefined> {
   const costs = await askCosts(runDir, node, [{ how: "deleted", name: node }]);
-  const texts = costs?.flatMap(({ cause, text }) => (cause === "quorum" ? [] : text));
+  const texts = costs?.flatMap(({ of, cause, text }) =>
+    cause === "quorum" || of === "unreplicated" ? [] : text,
+  );
   if (texts !== undefined)
     return texts.length === 0 ? undefined : `${texts.join("; ")}. With --force it leaves all the same`;
   // The daemon of an earlier release makes no forecast.

@@ -11,9 +11,12 @@ import {
 } from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
 import { addAttributeCommands } from "./attributes.js";
-import { type CostOptions, takeOut, warnOfForks } from "./cost.js";
+import { type CostOptions, moveGroups, takeOut, warnOfForks } from "./cost.js";
 
-const YES = ["--yes", "do not ask, even if this costs the quorum or the last spare node"] as const;
+const YES = [
+  "--yes",
+  "do not ask, even if this costs the quorum, the last spare node or subscribers",
+] as const;
 
 const groupSet = () =>
   new Argument("[groups]", "all, those whose home is this node (local), or another node (foreign)")
@@ -24,20 +27,23 @@ export const commands: Commands = (program, terminal) => {
   const operation = (name: string, description: string) => addOperation(program, name, description);
   operation("standby", "move groups off this node once; to keep them away, prefer `node standby`")
     .addArgument(groupSet())
-    .action((set: GroupSet, options: OperateOptions) =>
-      operate({ command: "standby", set }, options, terminal),
+    .option(...YES)
+    .action((set: GroupSet, options: CostOptions) =>
+      moveGroups({ command: "standby", set }, options, terminal),
     );
   operation("takeover", "move groups from other nodes to this node, and end its standby")
     .addArgument(groupSet())
-    .action((set: GroupSet, options: OperateOptions) =>
-      operate({ command: "takeover", set }, options, terminal),
+    .option(...YES)
+    .action((set: GroupSet, options: CostOptions) =>
+      moveGroups({ command: "takeover", set }, options, terminal),
     );
   operation("move", "move one group to a node; without a node, to the next that can run it")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
     .argument("[node]", "the node to run it on")
     .addOption(lasting())
-    .action((group: string, node: string | undefined, options: OperateOptions & Lasting) =>
-      operate({ command: "move", group, to: node, forMs: options.for }, options, terminal),
+    .option(...YES)
+    .action((group: string, node: string | undefined, options: CostOptions & Lasting) =>
+      moveGroups({ command: "move", group, to: node, forMs: options.for }, options, terminal),
     );
   addRecordCommands(program, terminal);
   operation("restart", "restart a resource where it runs, and the resources that start after it")

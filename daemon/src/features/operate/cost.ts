@@ -3,22 +3,24 @@ import type { Loss } from "@systole/core";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { askReading } from "../../node/control/control-client.js";
-import { operate, type OperateOptions } from "../../node/control/operate.js";
+import { operate, type OperateOptions, printResult } from "../../node/control/operate.js";
 import type { Operation } from "../../node/control/protocol.js";
 import { askCosts, warnOf } from "../../node/peers/ask-forecast.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
-import { copyText, replicationBehind, replicationOf } from "../../node/status/replication.js";
+import { copyText, replicationBehind, replicationOf, successorsOf } from "../../node/status/replication.js";
+import type { Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import { switchoverCosts, switchoverText } from "../../node/status/switchover-costs.js";
 
 export type CostOptions = OperateOptions & { readonly yes?: boolean };
 
 type Removal = Extract<Operation, { readonly command: "stop" | "node-mode" | "ban" | "ban-promotion" }>;
+type Move = Extract<Operation, { readonly command: "move" | "standby" | "takeover" }>;
 
 const STATUS_MS = 2000;
 /** The other nodes may have to ask a cloud whether they could take over. */
 const RENEW_MS = 16_000;
 
-/** Only a person at a terminal is asked, so scripts go on after the warning. */
 export async function takeOut(request: Removal, options: CostOptions, terminal: Terminal): Promise<number> {
   const status = await statusOf(options.runDir);
   if (status === undefined) return operate(request, options, terminal);
@@ -34,11 +36,67 @@ export async function takeOut(request: Removal, options: CostOptions, terminal: 
   );
   // One of three nodes is stopped too often for a question. A ban may be meant to stop a group, but hardly a database.
   const isGrave = costs.some(({ of, cause }) => of !== "spare" || cause !== "quorum");
-  if (isGrave && (!("group" in request) || replicationBehind(request.group, status) !== undefined)) {
-    const { confirmation } = await import("../../kit/questions.js");
-    if ((await confirmation(options, false)("Go on?")) !== true) return EXIT_CODES.error;
+  const asks = isGrave && (!("group" in request) || replicationBehind(request.group, status) !== undefined);
+  const needsYes = request.command !== "stop" && costs.some(({ of }) => of === "subscribers");
+  return asks ? operateIfAgreed(request, needsYes, options, terminal) : operate(request, options, terminal);
+}
+
+/** For the commands that may make another copy the primary, and take no node away. */
+export async function moveGroups(request: Move, options: CostOptions, terminal: Terminal): Promise<number> {
+  const status = await statusOf(options.runDir);
+  const costs = (status?.replication ?? []).flatMap((one) => {
+    const to = status && successorIn(request, one, status);
+    const { lacks } = one.copies.find(({ node }) => node === to) ?? {};
+    return [
+      ...switchoverCosts(one, to === undefined ? [] : [to]).map((cost) => ({
+        text: switchoverText(one.group, cost),
+        // Nobody gets anything from a primary that hangs.
+        needsYes: cost.of === "subscribers" && one.outage === undefined,
+      })),
+      ...(lacks === undefined
+        ? []
+        : [{ text: `the copy of ${one.group} on ${to} lacks ${lacks}`, needsYes: false }]),
+    ];
+  });
+  if (costs.length === 0) return operate(request, options, terminal);
+  warnOf(costs, terminal.err);
+  return operateIfAgreed(
+    request,
+    costs.some(({ needsYes }) => needsYes),
+    options,
+    terminal,
+  );
+}
+
+/** Undefined: the request does not concern this primary. */
+function successorIn(request: Move, replication: Replication, status: StatusDocument): string | undefined {
+  const [best] = successorsOf(replication, status.record);
+  if (request.command === "standby") return replication.primary === status.node ? best : undefined;
+  if (request.command !== "move") return status.node;
+  const { key = request.group, copyOf = key } =
+    status.groups.find(({ resources }) => resources.some(({ name }) => name === request.group)) ?? {};
+  return replicationBehind(copyOf, status) === replication ? (request.to?.toLowerCase() ?? best) : undefined;
+}
+
+/** Only a person at a terminal is asked. A script goes on, unless it `needsYes`. */
+async function operateIfAgreed(
+  request: Removal | Move,
+  needsYes: boolean,
+  options: CostOptions,
+  terminal: Terminal,
+): Promise<number> {
+  const { confirmation, hasTerminal } = await import("../../kit/questions.js");
+  if (needsYes && options.yes !== true && (options.json === true || !hasTerminal())) {
+    const reason = "nothing was changed: subscribers would be cut off; to go on, add --yes";
+    return printResult(
+      request.command,
+      () => Promise.resolve({ ok: false, changed: false, reason }),
+      options,
+      terminal,
+    );
   }
-  return operate(request, options, terminal);
+  const isAgreed = (await confirmation(options, false)("Go on?")) === true;
+  return isAgreed ? operate(request, options, terminal) : EXIT_CODES.error;
 }
 
 /** For the end of a maintenance, which stops a server that was promoted by hand. `name`: absent for all groups. */

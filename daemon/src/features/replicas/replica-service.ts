@@ -5,7 +5,11 @@ import { Author } from "../../node/control/author.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import type { Service } from "../../node/peers/service.js";
 
-const Order = v.object({ kind: v.picklist(["promote", "recopy"]), resource: v.string(), author: Author });
+const Order = v.object({
+  kind: v.picklist(["promote", "recopy", "restart"]),
+  resource: v.string(),
+  author: Author,
+});
 export type Order = v.InferOutput<typeof Order>;
 
 export const replicaService: Service<Order> = {

@@ -1,16 +1,18 @@
 // `systole restart` of a replicated group, with one switchover instead of an outage.
 //
 // 1. The standbys are restarted, one at a time.
-// 2. One of them becomes the primary, and the former primary is restarted.
+// 2. One of them becomes the primary, and the former primary is restarted. A primary with subscribers or unreplicated data is restarted in place.
 // 3. Copies that still need a restart get one more: a standby can lower some limits only after its primary has.
 //
 // Invariant: a step begins only when all copies follow, and a failover is as safe as at the beginning.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type OperatorRequest, type RecordChange, timeLimit } from "@systole/core/ports";
+import { newAuthor } from "../../node/control/author.js";
+import { checked } from "../../node/control/call-answers.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { DEFAULT_TIMEOUT_MS, type RoutedOperation } from "../../node/control/protocol.js";
 import { inSteps, StepFailure } from "../../node/peers/every-node.js";
-import { route } from "../../node/peers/routed-operations.js";
+import { PeerAnswer, route } from "../../node/peers/routed-operations.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import {
   copyText,
@@ -21,6 +23,7 @@ import {
 } from "../../node/status/replication.js";
 import type { Replication } from "../../node/status/replication-schema.js";
 import { hasOpenJob, whyLocked } from "../jobs/index.js";
+import type { Order } from "./replica-service.js";
 
 type Restart = Extract<RoutedOperation, { readonly command: "restart" }>;
 
@@ -29,6 +32,8 @@ const LOOK_EVERY_MS = 100;
 const CALM_MS = 500;
 /** A copy finds out within this time after its start whether it needs another one. */
 const UPKEEP_MS = 6000;
+/** The standbys get a setting that was just made within this time. */
+const SETTINGS_MS = 3000;
 /** For undoing the moves, also after the operator's time is over. */
 const UNDO_MS = 60_000;
 
@@ -79,8 +84,10 @@ class RollingRestart {
     const nodes = copies.filter(isInStep).map(({ node }) => node);
     const pending = (): readonly string[] =>
       this.now().copies.flatMap(({ node, restartFor }) => (restartFor === undefined ? [] : node));
+    await sleep(SETTINGS_MS);
+    const wasPending = pending().length > 0;
     await this.round(nodes);
-    if (copies.some(({ restartFor }) => restartFor !== undefined)) {
+    if (wasPending || pending().length > 0) {
       await sleep(UPKEEP_MS);
       await this.round(pending().filter((node) => nodes.includes(node)));
     }
@@ -103,6 +110,8 @@ class RollingRestart {
 
   /** An operator's move is in force again afterwards, and may bring the primary back. */
   private async restartPrimary(node: string): Promise<void> {
+    const { subscribers = [], unreplicated } = this.now().copies.find((copy) => copy.node === node) ?? {};
+    if (subscribers.length > 0 || unreplicated !== undefined) return this.restartInPlace(node);
     const { group } = this.before;
     const { record } = this.context.handle.status().policy;
     const [to] = successorsOf(this.now(), record);
@@ -120,6 +129,18 @@ class RollingRestart {
       const { ok } = await this.request({ kind: "record", change: undo }, timeLimit(UNDO_MS));
       if (!ok) await this.request({ kind: "record", change: { kind: "revoke", wish } }, timeLimit(UNDO_MS));
     }
+    await this.recovered();
+  }
+
+  private async restartInPlace(node: string): Promise<void> {
+    const { before, context, signal, timeoutMs } = this;
+    const order: Order = {
+      kind: "restart",
+      resource: before.resource,
+      author: newAuthor(),
+    };
+    const answer = checked(await context.call(node, "replicas", order, { signal, timeoutMs }), PeerAnswer);
+    must(answer.ok ? answer.value : answer);
     await this.recovered();
   }
 

@@ -1,6 +1,7 @@
 // The words for the copies of a replicated resource in `systole status` and `systole monitor`.
 import { bytesText, percentText } from "../../node/status/replication.js";
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
+import { switchoverCosts } from "../../node/status/switchover-costs.js";
 
 /** `synchronous, lag 0 B` */
 export function detailsOf({ state, isSynchronous, lagBytes, progress }: Copy): string {
@@ -11,7 +12,13 @@ export function detailsOf({ state, isSynchronous, lagBytes, progress }: Copy): s
   ].join(", ");
 }
 
-export function failoverText({ primary, isFailoverSafe, why }: Replication): string {
+export function failoverText(replication: Replication): string {
+  const { primary, isFailoverSafe, why, copies } = replication;
   if (primary === undefined) return `there is no primary: ${why}`;
-  return isFailoverSafe ? "a failover would be safe now" : `a failover would not be safe now: ${why}`;
+  if (!isFailoverSafe) return `a failover would not be safe now: ${why}`;
+  const ready = copies.flatMap(({ node, mayLead, lacks }) => (mayLead && lacks === undefined ? node : []));
+  const effects = switchoverCosts(replication, ready).map(({ effect }) => effect);
+  return effects.length === 0
+    ? "a failover would be safe now"
+    : `a failover would keep every commit now, but ${effects.join(", and ")}`;
 }

@@ -68,6 +68,8 @@ export interface Preview {
   readonly steps?: readonly PlanStep[];
   /** Groups that run now, and on no node afterwards. */
   readonly unserved?: readonly string[];
+  /** See `SwitchoverCost.effect`. */
+  readonly costs?: readonly string[];
   readonly refused?: string;
 }
 

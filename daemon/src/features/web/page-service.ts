@@ -9,6 +9,7 @@ import { policyRequest } from "../../node/control/policy-request.js";
 import { MAX_BODY_BYTES, type Service, type ServiceContext } from "../../node/peers/service.js";
 import { inOrder, stepOf } from "../../node/reconfigure/plan-document.js";
 import { nameOfCluster } from "../../node/status/status-document.js";
+import { switchoverCosts } from "../../node/status/switchover-costs.js";
 import { pacemakerAgents } from "./pacemaker-metrics.js";
 import { PageQuestion, SIMULATION_MS, type Action, type Preview, type Settings } from "./page-questions.js";
 
@@ -114,7 +115,13 @@ function previewOf(action: Action, handle: ClusterHandle): Preview {
     );
     return count("start") === 0 && count("stop") >= running.length;
   });
-  return { steps, unserved };
+  const costs = (status.replication ?? []).flatMap((one) => {
+    const successors = steps.flatMap(({ kind, group, node }) =>
+      kind === "promote" && group === one.group ? (node ?? []) : [],
+    );
+    return switchoverCosts(one, successors).map(({ effect }) => effect);
+  });
+  return { steps, unserved, ...(costs.length > 0 && { costs }) };
 }
 
 /** Runs `systole simulate` in a process of its own, with the lowest priority. */

@@ -3,6 +3,8 @@ import type { GroupForecast, Loss } from "@systole/core";
 import * as v from "valibot";
 import { groupBy } from "../../kit/group-by.js";
 import { namesText, type Risk, riskSentences } from "../status/forecast.js";
+import type { Replication } from "../status/replication-schema.js";
+import { type SwitchoverCost, switchoverCosts, switchoverText } from "../status/switchover-costs.js";
 import type { Service } from "./service.js";
 import { jointForecaster } from "./standpoints.js";
 
@@ -26,7 +28,7 @@ const Losses = v.pipe(
 
 export interface Cost {
   /** `service`: groups would stop. `commits`: no other copy may have them. `spare`: groups would no longer survive the loss of another node. */
-  readonly of: "service" | "commits" | "spare";
+  readonly of: "service" | "commits" | "spare" | SwitchoverCost["of"];
   readonly cause: Risk["cause"];
   readonly groups: readonly string[];
   readonly text: string;
@@ -37,7 +39,7 @@ export const forecastService: Service<readonly Loss[]> = {
   input: Losses,
   forReaders: () => true,
   async answer(losses, context): Promise<unknown> {
-    const { self, forecasts } = context.handle.status();
+    const { self, forecasts, replication = [] } = context.handle.status();
     const forecaster = await jointForecaster(context, LOOK_MS);
     if (forecasts === undefined || forecaster === undefined) return null;
     const peer = context.from === self ? forecaster.betterPlaced : undefined;
@@ -45,18 +47,24 @@ export const forecastService: Service<readonly Loss[]> = {
       peer === undefined
         ? undefined
         : await context.call(peer, "forecast", losses, { timeoutMs: 2 * LOOK_MS });
-    return answer?.ok === true ? answer.value : costsOf(losses, (all) => forecasts.after(forecaster, all));
+    return answer?.ok === true
+      ? answer.value
+      : costsOf(losses, replication, (all) => forecasts.after(forecaster, all));
   },
 };
 
 async function costsOf(
   losses: readonly Loss[],
+  replication: readonly Replication[],
   forecastAfter: (losses: readonly Loss[]) => Promise<readonly GroupForecast[]>,
 ): Promise<readonly Cost[]> {
   const untilMs = performance.now() + SPARES_MS;
   const taken = losses.map(({ name }) => name);
   const after = await forecastAfter(losses);
-  const costs = directCosts(after, taken.join(" and "));
+  const costs = [
+    ...directCosts(after, taken.join(" and ")),
+    ...replication.flatMap((one) => ofSwitchover(one, after)),
+  ];
   // The quorum of the smaller cluster is another one, which `node delete` describes.
   if (losses.some(({ how }) => how === "deleted")) return costs;
   const served = new Set(after.flatMap(({ group, nodes }) => (nodes.length > 0 ? group : [])));
@@ -73,6 +81,17 @@ async function costsOf(
     if (performance.now() > untilMs) break;
   }
   return costs;
+}
+
+function ofSwitchover(replication: Replication, after: readonly GroupForecast[]): readonly Cost[] {
+  const { group } = replication;
+  const { nodes = [] } = after.find((one) => one.group === group) ?? {};
+  return switchoverCosts(replication, nodes).map((cost) => ({
+    of: cost.of,
+    cause: "copies",
+    groups: [group],
+    text: switchoverText(group, cost),
+  }));
 }
 
 /** The groups that are served now, and would not be. */

@@ -77,13 +77,12 @@ export async function unfitResources(
  * The remarks of the agents about this machine, such as a missing program. Each remark once, with the first resource that has it. Empty unless root
  * asks: the kernel refuses other users, whatever the machine can do.
  */
-export async function resourceRemarks({
-  draft,
-  resourcePlaces,
-  resourcesPath,
-}: LoadedConfig): Promise<readonly Problem[]> {
+export async function resourceRemarks(
+  { draft, resourcePlaces, resourcesPath }: LoadedConfig,
+  isAsked: (spec: ResourceSpec) => boolean = () => true,
+): Promise<readonly Problem[]> {
   if (draft === undefined || process.getuid?.() !== 0) return [];
-  const questions = questionsOf(draft);
+  const questions = questionsOf(draft).filter(({ spec }) => isAsked(spec));
   const agents = await agentsOf(draft, [...new Set(questions.map(({ member }) => member.agent))]);
   const found = new Problems(resourcesPath);
   const known = new Set<string>();

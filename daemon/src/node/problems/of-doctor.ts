@@ -41,6 +41,12 @@ export const DOCTOR_PROBLEMS = {
     meaning:
       "A risk in the [forecast](operating.md#the-forecast). It is a warning, and changes no exit code.",
   },
+  "database-remark": {
+    text: "{reason}",
+    matters: "a failover may keep less than you expect",
+    advice: "change that, unless the database is meant to be so",
+    meaning: "What the agent of a replicated resource remarks. It is a warning, and changes no exit code.",
+  },
   "data-stays-behind": {
     text: "{resource} keeps data in {paths}, which stays behind when its group moves",
     matters: "the next node serves without it, or with an old state",

@@ -69,6 +69,25 @@ export const REPLICATION_PROBLEMS = {
     meaning: "For example, its disk is nearly full.",
     ofCluster: true,
   },
+  "replica-differs": {
+    text: "the copy of {group} on {node} lacks {lacks}",
+    matters:
+      "as the primary it would not serve as the present one does, so it is promoted only as a last resort",
+    advice:
+      "install or set that on {node} as on the primary; a slot needs only time, while its subscriber runs",
+    meaning:
+      "A standby [compares itself](guides/postgresql.md#settings-and-extensions) with its primary all the time.",
+    ofCluster: true,
+    permitsUpdate: true,
+  },
+  "replica-trouble": {
+    text: "{group} on {node}: {trouble}",
+    matters: "its disk may fill up, or its backups be incomplete",
+    advice: "remove the cause on {node}",
+    meaning: "For example, the archive takes no log.",
+    ofCluster: true,
+    permitsUpdate: true,
+  },
   "restart-needed": {
     text: "{group} needs a restart on {nodes} for {what}",
     matters: "the change is not in effect, and would first be tried after a failure",

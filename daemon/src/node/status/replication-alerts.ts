@@ -21,7 +21,7 @@ function outageAlerts({ group, primary, outage: why }: Replication): readonly Al
 }
 
 function copyAlerts(group: string, copy: Copy): readonly Alert[] {
-  const { node, state, obstacle, notFollowingMs: forMs } = copy;
+  const { node, state, obstacle, lacks, trouble, notFollowingMs: forMs } = copy;
   const [about, fields] = [[`${group}@${node}`], { group, node, what: copyText(group, copy) }];
   if (state === "blocked") return [newAlert("replica-blocked", about, fields)];
   if (state === "failed") return [newAlert("replica-failed", about, fields)];
@@ -29,6 +29,8 @@ function copyAlerts(group: string, copy: Copy): readonly Alert[] {
   return [
     ...(forMs === undefined ? [] : [{ ...newAlert(name, about, fields), forMs }]),
     ...(obstacle === undefined ? [] : [newAlert("replica-hindered", about, { group, node, obstacle })]),
+    ...(lacks === undefined ? [] : [newAlert("replica-differs", about, { group, node, lacks })]),
+    ...(trouble === undefined ? [] : [newAlert("replica-trouble", about, { group, node, trouble })]),
   ];
 }
 

@@ -38,6 +38,16 @@ const Copy = v.object({
   mayLead: described(v.boolean(), "true: it could be promoted now without a loss"),
   obstacle: optional(v.string(), "why another copy would be a better primary"),
   restartFor: optional(v.string(), "what takes effect only when its server is restarted"),
+  trouble: optional(v.string(), "a fault that another primary would not mend, such as a stuck archiver"),
+  lacks: optional(
+    v.string(),
+    "of a standby: what the primary has and it has not, such as a library or a setting",
+  ),
+  subscribers: optional(
+    v.array(v.string()) as v.GenericSchema<readonly string[]>,
+    "the logical slots that it could serve as the primary",
+  ),
+  unreplicated: optional(v.string(), "of the primary: the data that no standby gets"),
   notFollowingMs: optional(
     Count,
     "how long it has not followed although it should, as far as this daemon has seen; absent: it follows, is the primary, is stopped, or is in maintenance",

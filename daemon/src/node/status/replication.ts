@@ -43,7 +43,10 @@ export function successorsOf(
     ) === true;
   return copies
     .filter(({ node, mayLead }) => mayLead && node !== primary && !isBanned(node))
-    .toSorted((one, other) => (one.lagBytes ?? 0) - (other.lagBytes ?? 0))
+    .toSorted(
+      (one, other) =>
+        Number("lacks" in one) - Number("lacks" in other) || (one.lagBytes ?? 0) - (other.lagBytes ?? 0),
+    )
     .map(({ node }) => node);
 }
 

@@ -82,7 +82,10 @@ function inject(cluster: ModelCluster, time: Timeline, isDisputed: boolean): voi
     () => (cluster.killDaemon(node), node.server.crash()),
     () => (cluster.hasFencing ? (cluster.fence(node, other), order(other, "promote")) : undefined),
     () => void (isDisputed && (node.hasConsensus = !node.hasConsensus)),
-    () => void node.daemon?.replicas.order(SPEC.name, "copy"),
+    () => {
+      node.server.hasUnlogged = node.server.isPrimary;
+      void node.daemon?.replicas.order(SPEC.name, node.server.isPrimary ? "restart" : "copy");
+    },
   ])();
 }
 

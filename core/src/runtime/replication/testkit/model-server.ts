@@ -34,6 +34,11 @@ export class ModelServer {
   isHung = false;
   /** It applies nothing. */
   isHeldUp = false;
+  /** It has data that is in no log, and that a crash or a start as a standby loses. */
+  hasUnlogged = false;
+  /** See `CopyState`. */
+  lacks: string | undefined;
+  private isDormant = false;
   private applied = 0;
   private source: CopySource | undefined;
   /** By standby: how much it has confirmed. */
@@ -51,6 +56,12 @@ export class ModelServer {
   }
 
   crash(): void {
+    this.hasUnlogged &&= this.state === "stopped";
+    this.shutDown();
+  }
+
+  private shutDown(): void {
+    this.isDormant = false;
     [this.state, this.isFrozen, this.waiting, this.source] = ["stopped", false, [], undefined];
     [this.flushed, this.streaming] = [new Map(), new Map()];
   }
@@ -107,25 +118,31 @@ export class ModelServer {
         step(signal, effect).then(() => ({ ok: true, state: "running" }));
     const onServer = (signal: AbortSignal, effect: () => void): Promise<void> =>
       step(signal, () =>
-        this.state === "stopped" || this.isFrozen ? refuse("the server does not answer") : effect(),
+        (this.state === "stopped" && !this.isDormant) || this.isFrozen
+          ? refuse("the server does not answer")
+          : effect(),
       );
     return {
       supports: { announce: false, replication: true },
       validate: async () => [],
       status: operation(() => undefined),
-      start: operation(() => {
-        if (this.state === "stopped")
-          [this.state, this.isPrimary, this.applied] = ["starting", false, Math.max(0, this.log.length - 5)];
-        this.source = undefined;
-      }),
-      stop: operation(() => this.crash()),
+      start: operation(() => this.startAsStandby(undefined)),
+      stop: operation(() => this.shutDown()),
+      keepDormant: async (_, signal) =>
+        this.hasUnlogged && step(signal, () => (this.isDormant = this.state === "stopped" && this.isPrimary)),
+      restart: async (_, signal) => {
+        await onServer(signal, () => this.shutDown());
+        await step(signal, () => void (this.state = "running"));
+      },
       inspect: async () => this.inspect(),
       found: (_, signal) => step(signal, () => undefined),
-      follow: (_, source, signal) => onServer(signal, () => void (this.source = source)),
+      follow: (_, source, signal) =>
+        onServer(signal, () => (this.isDormant && !source ? undefined : this.startAsStandby(source))),
       lead: (_, confirmers, signal) =>
         onServer(signal, () => {
           [this.isPrimary, this.confirmers, this.source] = [true, confirmers, undefined];
-          this.log.push(around.newEntry());
+          if (this.isDormant) [this.state, this.isDormant] = ["running", false];
+          else this.log.push(around.newEntry());
         }),
       confirm: async (_, confirmers, signal) => {
         await onServer(signal, () => void (this.confirmers = confirmers));
@@ -135,6 +152,14 @@ export class ModelServer {
       rewind: (_, source, signal) => this.replace(source, signal, true),
       copy: async (_, source, signal) => void (await this.replace(source, signal, false)),
     };
+  }
+
+  private startAsStandby(source: CopySource | undefined): void {
+    if (this.state === "stopped") {
+      [this.state, this.applied] = ["starting", Math.max(0, this.log.length - 5)];
+      this.isPrimary = this.isDormant = this.hasUnlogged = false;
+    }
+    this.source = source;
   }
 
   /** The result may lack the last writes, as a copy that was made a moment ago. */
@@ -163,12 +188,22 @@ export class ModelServer {
       ...(identity !== undefined && { identity, copyId, isPrimary, isUsed }),
       ...(this.isHung && state === "running" && { stall: "its disk hangs" }),
     };
+    if (this.isDormant)
+      return {
+        ...ofData,
+        server: "running",
+        isDormant: true,
+        isPrimary: false,
+        isDrained: true,
+        position: log.length,
+      };
     if (this.isFrozen || state !== "running") return { ...ofData, server: this.isFrozen ? "silent" : state };
     if (!isPrimary)
       return {
         ...ofData,
         server: state,
         position: this.applied,
+        ...(this.lacks && { lacks: this.lacks }),
         ...(this.source === undefined && { receivedUpTo: log.length }),
         isDrained: this.source === undefined && this.applied === log.length,
       };

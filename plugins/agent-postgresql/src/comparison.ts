@@ -1,0 +1,121 @@
+// Whether a standby could be its primary. It reads the primary's profile, takes over the settings that it safely can, and names the rest.
+import { errorText } from "@systole/sdk";
+import { checkSettings } from "./checks.js";
+import { Chore } from "./chore.js";
+import { type Configuration, differences, mergeItems, readConfiguration } from "./configuration.js";
+import { lacksOf } from "./machine.js";
+import { askPrimary, PROFILE_FILE, routeTo } from "./primary-facts.js";
+import { digestOf, ICU, type Profile } from "./profile.js";
+import type { Server } from "./server.js";
+import { dropSuperseded, slotOf } from "./slots.js";
+import { listed } from "./survey.js";
+
+/** Files may be removed at any time. */
+const LOOK_AGAIN_MS = 30_000;
+const MOST_NAMED = 3;
+
+export class Comparison {
+  private readonly chore = new Chore();
+  private known: { readonly profile: Profile; readonly digest: string } | undefined;
+  private looked: { readonly basis: string; readonly atMs: number } | undefined;
+  private found: readonly string[] = [];
+  private failures = 0;
+
+  constructor(private readonly server: Server) {}
+
+  /** See `CopyState.lacks`. */
+  lacks(): string | undefined {
+    const slots = this.missingSlots();
+    const all = [
+      ...this.found,
+      ...(slots.length > 0 ? [listed("the failover slot", slots)] : []),
+      ...(this.failures > 2 ? [`a comparison with the primary: ${this.chore.failure}`] : []),
+    ];
+    return all.length === 0 ? undefined : all.slice(0, MOST_NAMED).join("; ");
+  }
+
+  /** `digest`: of the profile that the primary has now. */
+  async refresh(digest: string): Promise<void> {
+    await this.chore.run((signal) => this.compare(digest, signal));
+    this.failures = this.chore.failure === undefined ? 0 : this.failures + 1;
+  }
+
+  private async compare(digest: string, signal: AbortSignal): Promise<void> {
+    const { server } = this;
+    const [{ here, source, observer }, ask] = [server, server.asker(signal)];
+    if (source === undefined) return;
+    if (this.known?.digest !== digest) {
+      const route = await routeTo(here, source, signal);
+      const text = await askPrimary(
+        here,
+        route,
+        `select convert_from(pg_read_binary_file('${PROFILE_FILE}'), 'SQL_ASCII')`,
+        signal,
+      );
+      this.known = { profile: JSON.parse(text) as Profile, digest: digestOf(text) };
+    }
+    const { profile } = this.known;
+    const unstartable = await this.missingStartFiles(profile);
+    // It may have been promoted meanwhile.
+    if (server.source !== source) return;
+    const slot = slotOf(source.self);
+    // A machine that was replaced may still hold the slot.
+    const synchronizes =
+      profile.failoverSlots.length > 0 && ["", source.self].includes(profile.holders[slot] ?? "none");
+    const hasNewRole = await server.useSlot(synchronizes ? slot : "");
+    if (synchronizes) await dropSuperseded(ask, profile.failoverSlots);
+    const hasMerged =
+      profile.startFiles !== undefined && unstartable.length === 0 && (await mergeItems(here, profile.items));
+    if (hasNewRole || hasMerged) await server.reload(signal);
+    if (synchronizes && this.missingSlots().length > 0) await this.hurrySlots(signal);
+    const own = await readConfiguration(here, ask);
+    const other = differences(own, profile, observer.pendingSettings);
+    this.found = [
+      ...new Set([
+        ...(await this.ofMachine(own, profile, signal)),
+        ...(other.length > 0 ? unstartable : []),
+        ...other,
+      ]),
+    ];
+  }
+
+  /** A standby keeps the settings with which it starts. */
+  private async missingStartFiles({ startFiles = [] }: Profile): Promise<readonly string[]> {
+    const found = await Promise.all(startFiles.map((path) => this.server.here.account.exists(path)));
+    return startFiles.filter((_, index) => !found[index]);
+  }
+
+  private async ofMachine(
+    { written, items }: Configuration,
+    { needs, icu }: Profile,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const [{ here }, ask] = [this.server, this.server.asker(signal)];
+    const [basis, atMs] = [JSON.stringify([written, items, needs, icu]), here.host.clock.nowMs()];
+    if (this.looked?.basis === basis && atMs - this.looked.atMs < LOOK_AGAIN_MS) return [];
+    const [own] = await ask<{ icu: string }>(`select ${ICU} as icu`);
+    const refusal = await checkSettings(here, signal).then(({ refusals }) => refusals[0], errorText);
+    const lacks = [
+      ...(await lacksOf(here, needs, signal)),
+      ...(icu && icu !== own?.icu
+        ? ["the version of ICU that has sorted the indexes, so queries could miss rows"]
+        : []),
+      ...(refusal === undefined ? [] : [`a configuration with which it would start again: ${refusal}`]),
+    ];
+    this.looked = lacks.length === 0 ? { basis, atMs } : undefined;
+    return lacks;
+  }
+
+  private missingSlots(): readonly string[] {
+    const { subscribers } = this.server.observer.last ?? {};
+    return this.known?.profile.failoverSlots.filter((name) => subscribers?.includes(name) !== true) ?? [];
+  }
+
+  /** The process that synchronizes them pauses for up to 30 s. */
+  private async hurrySlots(signal: AbortSignal): Promise<void> {
+    const workers = await this.server.asker(signal)<{ pid: number }>(
+      "select pid from pg_stat_activity where backend_type = 'slotsync worker'",
+    );
+    for (const { pid } of workers) await this.server.here.account.kill(pid, "SIGHUP");
+  }
+}

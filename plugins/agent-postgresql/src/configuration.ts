@@ -1,0 +1,131 @@
+// The owner's configuration on one node, and how a standby takes over that of its primary.
+//
+// What is in the data directory is merged in three ways, because `systole sync` does not copy it. Each setting of ALTER SYSTEM and each file is one
+// item. The base has the items as they were when the nodes last agreed, so a standby can tell the primary's change from its own, which it keeps.
+import { dirname, join, relative } from "node:path";
+import { parsedJson } from "@systole/sdk";
+import { alter, alteredSettings, autoFile } from "./auto-conf.js";
+import { isUnder, type Settings } from "./contract.js";
+import type { Installation, Paths } from "./installation.js";
+import type { Ask } from "./session.js";
+import { serverFile } from "./settings.js";
+import { listed } from "./survey.js";
+
+/** These views read the files anew. */
+const CONFIGURATION = `with lines as (select * from pg_file_settings where name is not null and sourcefile <> all ($1))
+select (select coalesce(jsonb_object_agg(lower(name), setting order by seqno), '{}') from lines) as written,
+  (select jsonb_object_agg(lower(name), setting) from pg_settings where context = 'postmaster') as started,
+  (select md5(string_agg(row(type, database, user_name, address, netmask, auth_method, options)::text, '')) from pg_hba_file_rules) as access,
+  array(select sourcefile from lines union select current_setting('hba_file') union select current_setting('ident_file') order by 1) as paths`;
+
+/** A copy or rewind brings that of the primary. */
+const baseFile = ({ data }: Paths): string => join(data, "systole.settings");
+const isFile = (key: string): boolean => key.startsWith("./");
+
+export interface Configuration {
+  /** What the files set, without ALTER SYSTEM. */
+  readonly written: Settings;
+  /** The settings in force that only a restart changes. */
+  readonly started: Settings;
+  /** A digest of the rules of pg_hba.conf. */
+  readonly access: string;
+  /** The key of a file is `./PATH`. */
+  readonly items: Settings;
+}
+
+export async function readConfiguration(here: Installation, ask: Ask): Promise<Configuration> {
+  type Row = Omit<Configuration, "items"> & { readonly paths: readonly string[] };
+  const [row] = await ask<Row>(CONFIGURATION, [[autoFile(here.paths), serverFile(here.paths)]]);
+  const { paths, ...rest } = row as Row;
+  return {
+    ...rest,
+    items: await itemsOf(
+      here,
+      paths.map((path) => `./${relative(here.paths.data, path)}`),
+    ),
+  };
+}
+
+/** The files from which the items come. */
+export function pathsOfItems(paths: Paths, items: Settings): readonly string[] {
+  return [
+    autoFile(paths),
+    ...Object.keys(items).flatMap((key) => (isFile(key) ? join(paths.data, key) : [])),
+  ];
+}
+
+export async function readBase({ account, paths }: Installation): Promise<Settings | undefined> {
+  return parsedJson((await account.textOf(baseFile(paths))) ?? "") as Settings | undefined;
+}
+
+export async function writeBase({ account, paths }: Installation, items: Settings): Promise<void> {
+  await account.write(baseFile(paths), JSON.stringify(items, Object.keys(items).toSorted()));
+}
+
+/** Resolves to whether the server must reload. */
+export async function mergeItems(here: Installation, ofPrimary: Settings): Promise<boolean> {
+  const base = new Map(Object.entries((await readBase(here)) ?? {}));
+  const keys = [...new Set([...base.keys(), ...Object.keys(ofPrimary)])].filter(isInData).toSorted();
+  const own = await itemsOf(here, keys);
+  const taken = keys.filter(
+    (key) => own[key] === base.get(key) && own[key] !== ofPrimary[key] && isText(ofPrimary[key]),
+  );
+  for (const key of taken) await writeItem(here, key, ofPrimary[key]);
+  for (const key of keys.filter((one) => taken.includes(one) || own[one] === ofPrimary[one]))
+    if (ofPrimary[key] === undefined) base.delete(key);
+    else base.set(key, ofPrimary[key]);
+  await writeBase(here, Object.fromEntries(base));
+  return taken.length > 0;
+}
+
+/** Each continues "it lacks". `pending`: the settings for which the standby needs a restart. */
+export function differences(
+  own: Configuration,
+  primary: Configuration,
+  pending: readonly string[],
+): readonly string[] {
+  const [ours, theirs] = [
+    { ...own.written, ...own.items },
+    { ...primary.written, ...primary.items },
+  ];
+  const isAltered = (name: string): boolean => name in own.items || name in primary.items;
+  const counts = (name: string): boolean =>
+    !isFile(name) &&
+    !isUnder("server", name) &&
+    !isUnder("role", name) &&
+    !isUnder("standby", name) &&
+    (isAltered(name) || !isUnder("local", name));
+  const other = Object.keys({ ...ours, ...theirs }).filter(
+    (name) => ours[name] !== theirs[name] && counts(name),
+  );
+  const [altered, written] = [other.filter(isAltered), other.filter((name) => !isAltered(name))];
+  const old = pending.filter((name) => own.started[name] !== primary.started[name] && counts(name));
+  return [
+    altered.length > 0 && `${listed("the primary's setting", altered)} (see ALTER SYSTEM on both)`,
+    written.length > 0 && listed("the primary's setting", written),
+    old.length > 0 && `a restart for ${listed("the setting", old)}`,
+    own.access !== primary.access && "the primary's rules in pg_hba.conf",
+  ].filter((one) => one !== false);
+}
+
+const isInData = (key: string): boolean => !key.split("/").includes("..");
+/** A file in another encoding would be damaged. */
+const isText = (value = ""): boolean => !value.includes("\uFFFD");
+
+/** All settings, and the files among `keys`. */
+async function itemsOf(here: Installation, keys: readonly string[]): Promise<Settings> {
+  const items = { ...(await alteredSettings(here)) };
+  for (const key of keys.filter((one) => isFile(one) && isInData(one))) {
+    const text = await here.account.textOf(join(here.paths.data, key));
+    if (text !== undefined) items[key] = text;
+  }
+  return items;
+}
+
+/** A file that sets nothing on the primary is emptied, because another may still include it. */
+async function writeItem(here: Installation, key: string, value: string | undefined): Promise<void> {
+  if (!isFile(key)) return void (await alter(here, key, value));
+  const path = join(here.paths.data, key);
+  await here.account.mkdir(dirname(path));
+  await here.account.edit(path, value ?? "");
+}

@@ -1,0 +1,197 @@
+// The primary describes in a file of its data directory what another copy needs to take its place. Standbys read that when its digest changes.
+import { createHash } from "node:crypto";
+import { join } from "node:path";
+import { errorText, pause, waitFor } from "@systole/sdk";
+import { checkSettings } from "./checks.js";
+import { Chore } from "./chore.js";
+import { type Configuration, pathsOfItems, readBase, readConfiguration, writeBase } from "./configuration.js";
+import type { Settings } from "./contract.js";
+import { archivePaths, libraryPaths, type Needs, presentOf } from "./machine.js";
+import { PROFILE_FILE } from "./primary-facts.js";
+import type { Server } from "./server.js";
+import { FAILS_OVER, IS_OWN, IS_SUBSCRIBED } from "./slots.js";
+import { type Survey, survey, unloggedText } from "./survey.js";
+
+export const ICU =
+  "(select min(pg_collation_actual_version(oid)) from pg_collation where collname = 'und-x-icu')";
+
+const FACTS = `select ${ICU} as icu, pg_snapshot_xmax(pg_current_snapshot()) || ' ' || (select count(*) from pg_snapshot_xip(pg_current_snapshot())) as commits,
+  array(select slot_name::text from pg_replication_slots as slot where ${IS_SUBSCRIBED} and ${FAILS_OVER} order by 1) as "failoverSlots",
+  array(select distinct plugin::text from pg_replication_slots where plugin is not null and not temporary order by 1) as plugins,
+  (select coalesce(jsonb_object_agg(slot_name, coalesce(application_name, '')), '{}')
+    from pg_replication_slots left join pg_stat_replication on pid = active_pid where ${IS_OWN}) as holders`;
+
+/** After a survey of the catalogs, the next waits so many times as long as it took. */
+const SURVEY_PAUSE = 30;
+/** Files may be installed at any time. */
+const LOOK_AGAIN_MS = 60_000;
+/** The standbys have taken a change over after this time. */
+const TAKEN_MS = 5000;
+
+export interface Profile extends Configuration {
+  readonly needs: Needs;
+  /** The files without which no server starts with these settings. Absent: the primary itself would not. */
+  readonly startFiles?: readonly string[] | undefined;
+  /** Its version, if a database uses it. */
+  readonly icu?: string | undefined;
+  readonly failoverSlots: readonly string[];
+  /** By slot of the agent: the standby that uses it. Empty: none. */
+  readonly holders: Settings;
+}
+
+type Facts = Pick<Profile, "icu" | "failoverSlots" | "holders"> & {
+  readonly commits: string;
+  readonly plugins: readonly string[];
+};
+
+/** What the files of the machine have shown, for the settings and catalogs in `basis`. */
+interface Look extends Pick<Profile, "needs" | "startFiles"> {
+  readonly basis: string;
+  readonly atMs: number;
+  readonly refusal: string | undefined;
+}
+
+export function digestOf(text: string): string {
+  return createHash("sha256").update(text).digest("hex").slice(0, 12);
+}
+
+/** For one term of a primary. */
+export class ProfileWriter {
+  /** Of the file. */
+  digest: string | undefined;
+  /** When that last changed. */
+  changedAtMs = 0;
+  private readonly chore = new Chore();
+  private surveyed:
+    | { readonly found: Survey; readonly commits: string; readonly nextAtMs: number }
+    | undefined;
+  private looked: Look | undefined;
+  private items: { readonly all: Settings; readonly sinceMs: number } | undefined;
+  private signature = "";
+
+  constructor(private readonly server: Server) {}
+
+  /** See `CopyState`. */
+  unreplicated(): string | undefined {
+    return this.surveyed && unloggedText(this.surveyed.found);
+  }
+
+  trouble(): string | undefined {
+    const [{ refusal } = {}, { failure }] = [this.looked, this.chore];
+    if (refusal !== undefined) return `its next start would fail: ${refusal}`;
+    return failure && `the standbys cannot compare themselves with it: ${failure}`;
+  }
+
+  refresh(): Promise<void> {
+    return this.chore.run((signal) => this.write(signal));
+  }
+
+  /** Cheap enough for each inspection. */
+  async refreshIfChanged(): Promise<void> {
+    const { here, observer } = this.server;
+    const files = await Promise.all(
+      pathsOfItems(here.paths, this.items?.all ?? {}).map((path) => here.account.stat(path)),
+    );
+    const signature = [files.map((file) => file?.mtimeMs), observer.last?.subscribers].join();
+    if (signature === this.signature || this.chore.isRunning()) return;
+    this.signature = signature;
+    await this.refresh();
+  }
+
+  /** Before a switchover: gives the standbys time to take over a setting that was just made. */
+  async handOver(signal: AbortSignal): Promise<void> {
+    const { clock } = this.server.here.host;
+    const earlier = this.chore.isRunning() ? this.refresh() : Promise.resolve();
+    await waitFor(
+      earlier.then(() => this.refreshIfChanged()),
+      { signal, limitMs: TAKEN_MS },
+    );
+    const leftMs = (this.items?.sinceMs ?? -Infinity) + TAKEN_MS - clock.nowMs();
+    if (leftMs > 0) await pause(clock, leftMs, signal);
+  }
+
+  private async write(signal: AbortSignal): Promise<void> {
+    const [{ here }, ask] = [this.server, this.server.asker(signal)];
+    const configuration = await readConfiguration(here, ask);
+    const { commits, plugins, icu, ...slots } = (await ask<Facts>(FACTS))[0] as Facts;
+    const found = await this.survey(commits, signal);
+    const { needs, startFiles } = await this.look(
+      configuration,
+      { ...found, libraries: [...found.libraries, ...plugins] },
+      signal,
+    );
+    const profile: Profile = {
+      ...configuration,
+      ...slots,
+      needs,
+      startFiles,
+      icu: found.providers.includes("i") ? icu : undefined,
+    };
+    // In ASCII, so that the encoding of no database matters.
+    const text = JSON.stringify(profile).replaceAll(
+      /[\u0080-\uffff]/g,
+      (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    );
+    await here.account.write(join(here.paths.data, PROFILE_FILE), text);
+    if (this.digest !== digestOf(text))
+      [this.digest, this.changedAtMs] = [digestOf(text), here.host.clock.nowMs()];
+    await this.noteItems(configuration.items);
+  }
+
+  private async noteItems(all: Settings): Promise<void> {
+    const { here, observer } = this.server;
+    const nowMs = here.host.clock.nowMs();
+    if (this.items === undefined || JSON.stringify(all) !== JSON.stringify(this.items.all))
+      this.items = { all, sinceMs: this.items === undefined ? -Infinity : nowMs };
+    const isTaken =
+      observer.last?.followers && this.looked?.startFiles && nowMs - this.changedAtMs >= TAKEN_MS;
+    if (isTaken || (await readBase(here)) === undefined) await writeBase(here, all);
+  }
+
+  private async survey(commits: string, signal: AbortSignal): Promise<Survey> {
+    const [{ clock }, last] = [this.server.here.host, this.surveyed];
+    const sinceMs = clock.nowMs();
+    if (last !== undefined && (last.commits === commits || sinceMs < last.nextAtMs)) return last.found;
+    const found = await survey((database) => this.server.askerIn(database, signal));
+    this.surveyed = { found, commits, nextAtMs: sinceMs + SURVEY_PAUSE * (clock.nowMs() - sinceMs) };
+    return found;
+  }
+
+  /** A standby needs only those files that the primary has. */
+  private async look(
+    { written, items, access }: Configuration,
+    found: Survey,
+    signal: AbortSignal,
+  ): Promise<Look> {
+    const [{ here, observer }, last] = [this.server, this.looked];
+    const [basis, atMs] = [JSON.stringify([written, items, access, found]), here.host.clock.nowMs()];
+    if (last?.basis === basis && last.refusal === undefined && atMs - last.atMs < LOOK_AGAIN_MS) return last;
+    const {
+      refusals: [refusal],
+      files: named,
+    } = await checkSettings(here, signal, this.server.asker(signal)).catch((error: unknown) => ({
+      refusals: [errorText(error)],
+      files: [],
+    }));
+    const { dynamic_library_path: searchPath, archive_command: command = "" } = { ...written, ...items };
+    const libraries = await Promise.all(found.libraries.map((name) => libraryPaths(here, name, searchPath)));
+    const ofArchive = observer.last?.archives === true ? archivePaths(command) : [];
+    // Each node may have a certificate of its own name.
+    const files = [
+      ...new Set([
+        ...named.filter((path) => path.endsWith(".so")),
+        ...libraries.flat(),
+        ...found.files,
+        ...ofArchive,
+      ]),
+    ];
+    const needs = await presentOf(here, { files, locales: found.locales }, signal);
+    return (this.looked = {
+      basis,
+      atMs,
+      needs,
+      refusal,
+      startFiles: refusal === undefined ? named : undefined,
+    });
+  }
+}

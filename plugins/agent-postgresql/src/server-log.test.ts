@@ -1,0 +1,20 @@
+import { expect, it } from "vitest";
+import { causeAmong, entriesOf } from "./server-log.js";
+
+it.each([
+  [
+    '10:00 UTC [7] FATAL:  directory "/a" does not exist\n10:00 UTC [7] HINT:  Create it.\nFATAL:  the database system is shutting down',
+    'directory "/a" does not exist: Create it.',
+  ],
+  [
+    'LOG:  invalid method "x"\nCONTEXT:  line 3\nFATAL:  could not load pg_hba.conf',
+    'could not load pg_hba.conf: invalid method "x"',
+  ],
+  [
+    "LOG:  server process was terminated by signal 9\nDETAIL:  alter role a password 'b'",
+    "server process was terminated by signal 9",
+  ],
+  ['10:00 UTC,,,7,,0,PANIC,53100,"no space",,,', "no space"],
+  ['{"pid":7,"error_severity":"FATAL","state_code":"F0000","message":"no key"}', "no key"],
+  ["FATAL:  of the last time\nLOG:  starting PostgreSQL 15", undefined],
+])("finds the cause in %j", (log, cause) => expect(causeAmong(entriesOf(log))).toBe(cause));

@@ -1,0 +1,253 @@
+// A database with years of settings, an archive and subscribers, as its owner has set it up.
+import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { describeInLab } from "../lab-kit/in-lab.js";
+import { formCluster } from "../lab-kit/init-and-join.js";
+import { pause } from "../lab-kit/wait.js";
+import { ADDRESS, type Machine, sh } from "./database.js";
+import { DISK, NativeLab } from "./native-lab.js";
+
+const SOON = { timeout: 90_000, interval: 1000 };
+
+describeInLab("PostgreSQL as its owner has set it up", () => {
+  describe.each(["debian", "conda-forge"] as const)("with %s", { timeout: 400_000 }, (build) => {
+    let native: NativeLab;
+    /** All machines see it. */
+    let shared: string;
+    const isDebian = build === "debian";
+    const others = (primary: Machine) =>
+      native.lab.nodes.filter((one) => one !== primary) as [Machine, Machine];
+    const fileOf = (name: string) => `${isDebian ? "/etc/postgresql/15/main" : native.data}/${name}`;
+    const shown = (machine: Machine, name: string) =>
+      native.sql(machine, `begin isolation level read committed; show ${name}`).catch(String);
+    const asOwner = (program: string, ...words: string[]) =>
+      native.lab.client.must(["runuser", "-u", "postgres", "--", `${native.programs}/${program}`, ...words]);
+    const subscriber = async (statement: string) =>
+      (await asOwner("psql", "-XAtq", "-h", shared, "-c", statement)).trim();
+
+    async function said({ name }: Machine, ...words: string[]): Promise<string> {
+      const { code, stdout, stderr } = await native.lab.run(name, ...words);
+      return `${code}: ${stdout}${stderr}`.replaceAll(/\s+/g, " ");
+    }
+
+    async function healthy(): Promise<Machine> {
+      await native.writesAgain();
+      const primary = await native.whole();
+      await expect.poll(() => said(primary, "status", "--check"), SOON).toMatch(/^0/);
+      expect(await native.lostRows()).toEqual([]);
+      return primary;
+    }
+
+    async function alter(machine: Machine, ...changes: string[]): Promise<void> {
+      for (const change of changes) await native.sql(machine, `alter system ${change}`);
+      await native.sql(machine, "select pg_reload_conf()");
+    }
+
+    async function expectSubscribed(): Promise<void> {
+      await native.writesAgain();
+      const query = `select count(*), sum(n) from numbers where n <= ${native.acknowledged.at(-1)?.n}`;
+      await expect
+        .poll(() => subscriber(query), SOON)
+        .toBe(await native.sql(native.primary() as Machine, query));
+    }
+
+    const nextSegment = (primary: Machine) =>
+      native.sql(
+        primary,
+        "select pg_walfile_name(pg_switch_wal() - 1) from pg_logical_emit_message(false, '', '')",
+      );
+
+    async function expectWholeArchive(primary: Machine): Promise<void> {
+      const numberOf = (name: string) => Number.parseInt(name.slice(16), 16);
+      const last = numberOf(await nextSegment(primary));
+      const missing = () => {
+        const numbers = readdirSync(shared)
+          .filter((name) => name.length === 24)
+          .map(numberOf);
+        return Array.from({ length: last }, (_, index) => index + 1).filter(
+          (number) => !numbers.includes(number),
+        );
+      };
+      await expect.poll(missing, SOON).toEqual([]);
+    }
+
+    beforeAll(async () => {
+      chmodSync((shared = mkdtempSync("/tmp/systole-archive-")), 0o777);
+      native = await NativeLab.withMachines({ build });
+      const alpha = native.lab.node("alpha");
+      await native.sql(
+        alpha,
+        "create unlogged table staged as select 42; create publication feed for table numbers",
+      );
+      await alter(
+        alpha,
+        "set wal_level = logical",
+        "set archive_mode = on",
+        `set archive_command = 'test ! -e ${shared}/down && test ! -f ${shared}/%f && cp %p ${shared}/%f'`,
+        "set default_transaction_isolation = serializable",
+        "set restart_after_crash = on",
+        "set max_standby_streaming_delay = '10min'",
+        "set max_connections = 20",
+      );
+      const sockets = isDebian ? "'..,/run/postgresql'" : "'..'";
+      await sh(
+        alpha,
+        `printf '%s\\n' "recovery_target_time = '2020-01-01'" "unix_socket_directories = ${sockets}" >> ${fileOf("postgresql.conf")}`,
+      );
+      await formCluster(native.lab, { init: ["--address", ADDRESS, "--service", "postgresql"] });
+      native.write();
+      await asOwner("initdb", "--no-sync", "--locale=C", `${shared}/subscriber`);
+      const options = `-k ${shared} -c wal_retrieve_retry_interval=1s -c wal_receiver_timeout=10s -c dynamic_shared_memory_type=mmap`;
+      await asOwner("pg_ctl", "-D", `${shared}/subscriber`, "-l", `${shared}/log`, "-o", options, "start");
+      await subscriber("create table numbers (n int primary key)");
+      await subscriber(
+        `create subscription feed connection 'host=${ADDRESS} connect_timeout=2' publication feed ${isDebian ? "" : "with (failover)"}`,
+      );
+    }, 400_000);
+
+    afterAll(async () => {
+      await asOwner("pg_ctl", "-D", `${shared}/subscriber`, "-m", "immediate", "stop").catch(String);
+      await native.lab.close();
+      rmSync(shared, { recursive: true });
+    });
+
+    it("keeps unlogged rows, subscribers and ALTER SYSTEM through init, a restart and a stop", async () => {
+      const primary = await healthy();
+      expect(await shown(primary, "restart_after_crash")).toBe("off");
+      expect(await said(primary, "doctor")).toContain("unlogged table postgres.public.staged");
+      await alter(primary, "set shared_buffers = '20MB'", "reset default_transaction_isolation");
+      await native.lab.systole(primary.name, "restart", "db");
+      for (const machine of native.lab.nodes) expect(await shown(machine, "shared_buffers")).toBe("20MB");
+      for (const word of ["disable", "enable"]) await native.lab.systole(primary.name, word, "db");
+      expect(await native.sql(await healthy(), "table staged")).toBe("42");
+      expect(await shown(others(primary)[0], "max_standby_streaming_delay")).toBe("10min");
+      await expectSubscribed();
+    });
+
+    it(
+      isDebian ? "asks before a move cuts a subscriber off" : "takes a subscriber along in a switchover",
+      async () => {
+        const primary = await healthy();
+        await alter(primary, "set work_mem = '7MB'");
+        const answer = await said(primary, "move", "db");
+        expect(answer).toMatch(isDebian ? /^1: .*slot feed.*--yes/ : /^0: .*unlogged/);
+        await expectSubscribed();
+        if (isDebian) await subscriber("drop subscription feed");
+        if (isDebian) await native.lab.systole(primary.name, "move", "db", "--yes");
+        await native.lab.systole(primary.name, "clear", "db");
+        const next = await healthy();
+        expect([next === primary, await shown(next, "work_mem")]).toEqual([false, "7MB"]);
+        await expectWholeArchive(next);
+      },
+    );
+
+    it("names what a standby lacks, fails over to the other, and archives what the lost primary has not", async () => {
+      const primary = await healthy();
+      const [lacking, ready] = others(primary);
+      for (const machine of [primary, ready])
+        await sh(machine, `cp ${native.programs}/../lib/tcn.so ${DISK}/own.so`);
+      await native.sql(
+        primary,
+        `create function triggered_change_notification() returns trigger as '${DISK}/own' language c`,
+      );
+      await sh(primary, `echo 'lock_timeout = 9s' >> ${fileOf("postgresql.conf")}`);
+      await alter(lacking, "set work_mem = '9MB'");
+      writeFileSync(`${shared}/down`, "");
+      for (let count = 0; count < 3; count += 1) await nextSegment(primary);
+      const status = () => said(primary, "status");
+      await expect
+        .poll(status, SOON)
+        .toMatch(/archiver is stuck at \w+: archive command failed with exit code 1/);
+      await expect
+        .poll(status, SOON)
+        .toContain(`${lacking.name} lacks ${DISK}/own.so; the primary's setting work_mem`);
+      await expect.poll(() => shown(ready, "lock_timeout"), SOON).toBe("9s");
+      // A restore on another machine has taken the next timeline.
+      const timeline = Number.parseInt((await nextSegment(primary)).slice(0, 8), 16);
+      writeFileSync(
+        `${shared}/0000000${timeline + 1}.history`,
+        `${timeline}\t9/0\tno recovery target specified\n`,
+      );
+
+      await native.lab.power.switchOff(primary.name);
+      await native.writesAgain();
+      expect(native.primary()).toBe(ready);
+      rmSync(`${shared}/down`);
+      await expectWholeArchive(ready);
+      expect(await nextSegment(ready)).toMatch(new RegExp(`^0000000${timeline + 2}`));
+      if (!isDebian) await expectSubscribed();
+      await native.sql(ready, "drop function triggered_change_notification");
+      await alter(lacking, "set work_mem = '7MB'");
+      await native.lab.power.switchOn(primary.name);
+      await healthy();
+    });
+
+    it("keeps a standby whose stream breaks while a report holds it up", async () => {
+      const primary = await healthy();
+      const [standby] = others(primary);
+      const report = native.sql(
+        standby,
+        "begin; lock numbers in access share mode; select 'done' from pg_sleep(28)",
+      );
+      await pause(1500);
+      await native.sql(primary, "begin; lock numbers; commit");
+      await native.sql(
+        primary,
+        `select pg_terminate_backend(pid) from pg_stat_replication where application_name like '${standby.name}/%'`,
+      );
+      expect(await report).toBe("done");
+    });
+
+    it("rewinds a former primary while clients have taken all connections", async () => {
+      const former = await healthy();
+      await native.sql(former, "create role app login");
+      await sh(former, `echo 'host all app all trust' >> ${fileOf("pg_hba.conf")}`);
+      for (const standby of others(former))
+        await expect.poll(() => sh(standby, `cat ${fileOf("pg_hba.conf")}`), SOON).toContain("all app");
+      const cable = { kind: "isolate", node: former.name } as const;
+      await native.lab.inject(cable);
+      await native.sql(former, "set synchronous_commit = local; create table diverged (); checkpoint");
+      await native.lab.power.switchOff(former.name);
+      await native.lab.end(cable);
+      await native.writesAgain();
+      const clients = Array.from({ length: 20 }, () =>
+        asOwner("psql", `host=${ADDRESS} user=app dbname=postgres`, "-c", "select pg_sleep(200)").catch(
+          String,
+        ),
+      );
+      expect(await Promise.race(clients)).toMatch(/reserved|too many/);
+      await native.lab.power.switchOn(former.name);
+      const primary = await native.whole();
+      expect(former.logTail(100)).toContain("replica.rewound");
+      await expect
+        .poll(
+          () => native.sql(primary, "select rolsuper from pg_roles where rolname = 'systole_replication'"),
+          SOON,
+        )
+        .toBe("f");
+      await native.sql(
+        primary,
+        "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'app'",
+      );
+      if (!isDebian) await expectSubscribed();
+    });
+
+    it("gives up the log for a standby that is away, and stays where it is", async () => {
+      const primary = await healthy();
+      const [away] = others(primary);
+      await alter(primary, "set archive_command = 'true'", "set max_wal_size = '32MB'");
+      if (!isDebian) await subscriber("drop subscription feed");
+      await native.lab.power.switchOff(away.name);
+      await sh(
+        primary,
+        `fallocate -l $(($(df -m --output=avail ${DISK} | tail -n 1) - 170))M ${DISK}/filler`,
+      );
+      for (let count = 0; count < 20; count += 1) {
+        await nextSegment(primary);
+        await native.sql(primary, "checkpoint").then(() => pause(1000));
+      }
+      await native.lab.power.switchOn(away.name);
+      expect(await healthy()).toBe(primary);
+    });
+  });
+});
