@@ -185,17 +185,22 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
     it("keeps a standby whose stream breaks while a report holds it up", async () => {
       const primary = await healthy();
       const [standby] = others(primary);
-      const report = native.sql(
-        standby,
-        "begin; lock numbers in access share mode; select 'done' from pg_sleep(28)",
-      );
+      void native
+        .sql(standby, "begin; lock numbers in access share mode; select pg_sleep(100)")
+        .catch(String);
       await pause(1500);
       await native.sql(primary, "begin; lock numbers; commit");
       await native.sql(
         primary,
         `select pg_terminate_backend(pid) from pg_stat_replication where application_name like '${standby.name}/%'`,
       );
-      expect(await report).toBe("done");
+      await pause(35_000);
+      expect(
+        await native.sql(
+          standby,
+          "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'",
+        ),
+      ).toBe("t");
     });
 
     it("rewinds a former primary while clients have taken all connections", async () => {
