@@ -11,7 +11,7 @@ import { forksIn, historyOf, walPath } from "./wal.js";
 const READERS: readonly (readonly [RegExp, string])[] = [
   [/^(\S*pgbackrest [^;&|]*)archive-push ([^;&|]*?)"?%p"?$/, '$1archive-get $2%f "%p"'],
   [/^([^;&|]*wal-[eg] [^;&|]*)wal-push "?%p"?([^;&|]*)$/, '$1wal-fetch %f "%p"$2'],
-  [/^(?:.*[;&|] *)?(?:\S*\/)?cp (?:-\w+ )*"?%p"? ("?[^\s;&|]*%f"?)$/, 'cp $1 "%p"'],
+  [/^(?:.*[;&|] *)?(?:\/usr)?(?:\/bin\/)?cp (?:-\w+ )*"?%p"? ("?[^\s;&|]*%f"?)$/, 'cp $1 "%p"'],
   [/^.*\bgzip (?:-\w+ |< ?)*"?%p"? ?> ?("?[^\s;&|]*%f[.\w]*"?)$/, 'gzip -d <$1 >"%p"'],
 ];
 const IN_DATA = 'cd "$1" && eval "$(cat)" && exec /bin/sh -c "$2"';

@@ -243,5 +243,8 @@ export function pinned(rule: "server" | "session" | "connection", version?: numb
 
 export function isUnder(rule: keyof typeof RULES, name: string): boolean {
   const names = CONTRACT[rule].flatMap((term) => term.names ?? []);
-  return new RegExp(`^(?:${names.join("|").replaceAll("*", ".*")})$`).test(name);
+  return names.some((pattern) => {
+    const [start = "", end] = pattern.split("*");
+    return end === undefined ? name === start : name.startsWith(start) && name.endsWith(end);
+  });
 }

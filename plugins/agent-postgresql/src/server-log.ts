@@ -5,7 +5,7 @@ import type { Installation } from "./installation.js";
 const END_BYTES = 32 * 1024;
 /** A message of the server in a plain log, in csvlog and in jsonlog. The level may be in any language. */
 const FORMATS = [
-  /(\p{Lu}+) ?: {2}(.*)/u,
+  /(\p{Lu}{2,20}) ?: {2}(.*)/u,
   /,(\p{Lu}+),[\dA-Z]{5},"((?:[^"]|"")*)"/u,
   /"error_severity":"(\w+)".*?"message":"((?:[^"\\]|\\.)*)"/,
 ];

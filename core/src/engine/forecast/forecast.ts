@@ -16,7 +16,7 @@ import type { CopyForecast, CopyLoss } from "../replication/forecast.js";
 import type { Work } from "../rules/allocation.js";
 import { groupNames } from "../rules/situation.js";
 import type { Hindrance, Loss, Outlook, Placer } from "./outlook.js";
-import { namesOf, prospectsOf, type QuorumRules, type Standpoint } from "./survivors.js";
+import { namesOf, prospectsOf, type Prospects, type QuorumRules, type Standpoint } from "./survivors.js";
 
 /** What only the host of the engine knows. */
 export interface HostFacts {
@@ -98,11 +98,27 @@ export class Forecaster {
   }
 
   *after(given: readonly Loss[]): Work<readonly GroupForecast[]> {
-    const { quorum, rules, record, placer } = this.picture;
+    const { quorum, rules } = this.picture;
     const asked = given.map((loss) =>
       "group" in loss ? { ...loss, group: groupNames(rules.groups).get(loss.group) ?? loss.group } : loss,
     );
-    const { noService, noStarts, outcasts, whyNoRecord } = prospectsOf(quorum, this.standpoints, asked);
+    const outcomes: (readonly GroupForecast[])[] = [];
+    for (const prospects of prospectsOf(quorum, this.standpoints, asked))
+      outcomes.push(yield* this.outcome(asked, prospects));
+    const [first = []] = outcomes;
+    if (outcomes.length === 1) return first;
+    return first.map((forecast, index) => {
+      const worst = outcomes.map((all) => all[index] ?? forecast).find(({ hindrance }) => hindrance);
+      const why = `nodes that do not hear each other would race for the witness, and then perhaps ${worst?.hindrance?.why}`;
+      return worst === undefined ? forecast : { ...worst, hindrance: { cause: "race", why } };
+    });
+  }
+
+  private *outcome(
+    asked: readonly Loss[],
+    { noService, noStarts, outcasts, whyNoRecord }: Prospects,
+  ): Work<readonly GroupForecast[]> {
+    const { record, placer } = this.picture;
     const losses = [...asked, ...outcasts.map((name) => ({ how: "stopped", name }) as const)];
     const noStartOn = new Map(noStarts);
     const copies = this.copiesAfter(losses, whyNoRecord);
@@ -120,7 +136,12 @@ export class Forecaster {
       // Without a quorum nothing is placed anew.
       const frozen = servedBy.filter((node) => noStartOn.get(node)?.cause === "quorum");
       const nodes =
-        frozen.length > 0 ? frozen : all.filter((node) => !noStartOn.has(node) || servedBy.includes(node));
+        frozen.length > 0
+          ? frozen
+          : all.filter(
+              (node) =>
+                (!noStartOn.has(node) && record.modes[node] !== "maintenance") || servedBy.includes(node),
+            );
       // The promotion of a group may need a group that starts after its copies.
       forecasts.set(group, { group, servedBy, nodes });
       const lost = copies.find((one) => one.group === group && one.nodes.length === 0);
@@ -128,7 +149,7 @@ export class Forecaster {
         noService ??
         (lost && { cause: "copies", why: lost.why ?? "no copy could be promoted" }) ??
         needs.flatMap((name) => forecastOf(name).hindrance ?? [])[0] ??
-        (nodes.length === 0 ? (unplaced ?? noStartOn.get(all[0] ?? "")) : undefined);
+        (nodes.length === 0 ? (unplaced ?? noStartOn.get(all[0] ?? "") ?? inMaintenance(all)) : undefined);
       const forecast = { group, servedBy, nodes: hindrance ? [] : nodes, hindrance, mayLose: lost?.mayLose };
       forecasts.set(group, forecast);
       return forecast;
@@ -157,6 +178,10 @@ export class Forecaster {
 function serves({ state, promotable, role, owner, copyOf, obstacles = [] }: GroupView): boolean {
   if (copyOf === undefined && obstacles.some(({ node }) => node === owner)) return false;
   return state === "started" && (promotable === undefined || role === "promoted");
+}
+
+function inMaintenance(nodes: readonly string[]): Hindrance {
+  return { cause: "placement", why: `nothing is started on ${nodes.join(", ")} in maintenance` };
 }
 
 function endsCopy(loss: Loss, group: string): boolean {

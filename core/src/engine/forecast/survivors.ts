@@ -35,7 +35,8 @@ export interface Standpoint {
   readonly fenceFailures: readonly (readonly [string, string])[];
 }
 
-type Side = QuorumRules & Standpoint;
+/** `winner`: the node that would have the lease of a witness. */
+type Side = QuorumRules & Standpoint & { readonly winner: string | undefined };
 
 interface Permissions {
   /** Set if every group would stop. */
@@ -43,9 +44,10 @@ interface Permissions {
   /** Set if no further group could start. */
   readonly noStart: Hindrance | undefined;
   readonly whyNoRecord: string | undefined;
+  readonly needsLease: boolean;
 }
 
-export interface Prospects extends Omit<Permissions, "noStart"> {
+export interface Prospects extends Omit<Permissions, "noStart" | "needsLease"> {
   /** Survivors that would stop their groups, while the others go on. */
   readonly outcasts: readonly string[];
   /** The survivors on which no further group could start. */
@@ -56,8 +58,30 @@ export function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]
   return losses.flatMap(({ how, name }) => (ways.includes(how) ? name : []));
 }
 
-/** `standpoints`: one of each node that is there. */
+/**
+ * `standpoints`: one of each node that is there. There are several results if survivors that do not reach each other would race for the lease of a
+ * witness: one for each that may win.
+ */
 export function prospectsOf(
+  rules: QuorumRules,
+  standpoints: readonly Standpoint[],
+  losses: readonly Loss[],
+): readonly Prospects[] {
+  const gone = namesOf(losses, "lost", "stopped", "deleted");
+  const left = standpoints.filter(({ node }) => !gone.includes(node));
+  const holder = left.find(({ node, leaseHolder }) => leaseHolder === node)?.node;
+  const askers = left.filter(
+    (one) => permissionsOf({ ...rules, ...one, winner: undefined }, losses).needsLease,
+  );
+  const rivals = askers
+    .filter(({ present }) => askers.some(({ node }) => !present.includes(node)))
+    .map(({ node }) => node);
+  const winners = rivals.length === 0 ? [undefined] : rivals.includes(holder ?? "") ? [holder] : rivals;
+  return winners.map((winner) => prospectsWith(winner, rules, standpoints, losses));
+}
+
+function prospectsWith(
+  winner: string | undefined,
   rules: QuorumRules,
   standpoints: readonly Standpoint[],
   losses: readonly Loss[],
@@ -67,7 +91,7 @@ export function prospectsOf(
   const survivors = standpoints
     .filter(({ node }) => !gone.includes(node))
     .toSorted((one, other) => reachOf(other) - reachOf(one))
-    .map((one) => ({ ...one, ...permissionsOf({ ...rules, ...one }, losses) }));
+    .map((one) => ({ ...one, ...permissionsOf({ ...rules, ...one, winner }, losses) }));
   // As in `coordinatorOf`.
   const coordinator = survivors.find(({ noService }) => noService === undefined);
   if (coordinator === undefined) {
@@ -78,8 +102,8 @@ export function prospectsOf(
     noService: undefined,
     whyNoRecord: coordinator.whyNoRecord,
     outcasts: survivors.flatMap(({ node, noService }) => (noService === undefined ? [] : node)),
-    noStarts: survivors.flatMap(({ node, noStart = coordinator.noStart }) =>
-      noStart ? [[node, noStart]] : [],
+    noStarts: survivors.flatMap(({ node, noService, noStart = coordinator.noStart }) =>
+      noStart && !noService ? [[node, noStart]] : [],
     ),
   };
 }
@@ -91,7 +115,7 @@ function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
   const [gone, deleted] = [namesOf(losses, "lost", "stopped", "deleted"), namesOf(losses, "deleted")];
   const members = side.members.filter((name) => !deleted.includes(name));
   const left = members.filter((name) => side.present.includes(name) && !gone.includes(name));
-  const { verdict, why } = answerTo(left, members, gone, side);
+  const { verdict, why, isLease = false } = answerTo(left, members, gone, side);
   const givesWay = verdict === "unreachable" && isolation === "release";
   const gaveWay = [...side.gaveWay, ...(givesWay ? namesOf(losses, "stopped") : [])];
   const counted = members.filter((name) => left.includes(name) || !gaveWay.includes(name));
@@ -112,6 +136,7 @@ function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
     noService: left.length === 0 ? NO_NODE : row.serve === "no" || isStranded ? noQuorum : undefined,
     noStart: row.take === "no" ? noQuorum : unfenced(side, lost, deleted),
     whyNoRecord: noRecord,
+    needsLease: isLease && sight !== "all",
   };
 }
 
@@ -119,6 +144,8 @@ interface QuorumVerdict {
   readonly verdict: Verdict;
   /** The reason, if that is no grant. */
   readonly why: string;
+  /** A witness would be asked, and answer. */
+  readonly isLease?: boolean;
 }
 
 /** The answer of all quorums to the nodes that are `left`. */
@@ -126,7 +153,7 @@ function answerTo(
   left: readonly string[],
   members: readonly string[],
   gone: readonly string[],
-  { votings, roll, silence, pinged, leaseHolder }: Side,
+  { votings, roll, silence, pinged, winner }: Side,
 ): QuorumVerdict {
   if (votings.length === 0) return { verdict: verdictOfPings(pinged, "none"), why: "no ping node answers" };
   const lack = `${left.join(", ")} would have no quorum`;
@@ -135,14 +162,18 @@ function answerTo(
     gone.includes(name) ||
     Object.keys(roll.voters).some((id) => nameOfVoter(id) === name);
   const ofService = (witnesses: readonly string[] = []): QuorumVerdict => {
-    if (leaseHolder !== undefined && ![...left, ...gone].includes(leaseHolder))
-      return { verdict: "denied", why: `${lack}: ${leaseHolder} has the lease` };
+    if (winner !== undefined && !left.includes(winner))
+      return { verdict: "denied", why: `${lack}: ${winner} would have the lease` };
     const silent = witnesses.filter((name) => gone.includes(name) || roll.silent.includes(name));
     // The check of a quorum fails with any one of its witnesses, but a majority of them is enough.
     const failure = witnesses.length > 1 ? undefined : silence;
     if (failure !== undefined) return { verdict: "unreachable", why: `${lack}: ${failure}` };
     const answers = silent.length === 0 || 2 * silent.length < witnesses.length;
-    return { verdict: answers ? "granted" : "unreachable", why: `${lack} without ${silent.join(", ")}` };
+    return {
+      verdict: answers ? "granted" : "unreachable",
+      why: `${lack} without ${silent.join(", ")}`,
+      isLease: answers && witnesses.length > 0,
+    };
   };
   const answers = votings.map((voting): QuorumVerdict => {
     const verdict = voting && quorumFor(left, voting.shrinks ? members.filter(hasVote) : members, voting);
@@ -151,7 +182,8 @@ function answerTo(
       : ofService(voting?.witnesses);
   });
   const first = (wanted: Verdict) => answers.find(({ verdict }) => verdict === wanted);
-  return first("denied") ?? first("unreachable") ?? { verdict: "granted", why: lack };
+  const isLease = answers.some((one) => one.isLease);
+  return { ...(first("denied") ?? first("unreachable") ?? { verdict: "granted", why: lack }), isLease };
 }
 
 function unfenced(side: Side, lost: readonly string[], deleted: readonly string[]): Hindrance | undefined {

@@ -17,12 +17,13 @@ export type CostOptions = OperateOptions & { readonly yes?: boolean };
 type Removal = Extract<Operation, { readonly command: "stop" | "node-mode" | "ban" | "ban-promotion" }>;
 type Move = Extract<Operation, { readonly command: "move" | "standby" | "takeover" }>;
 
-const STATUS_MS = 2000;
+/** A daemon that is only busy must not let a command go on without its warning. */
+const STATUS_MS = 10_000;
 /** The other nodes may have to ask a cloud whether they could take over. */
 const RENEW_MS = 16_000;
 
 export async function takeOut(request: Removal, options: CostOptions, terminal: Terminal): Promise<number> {
-  const status = await statusOf(options.runDir);
+  const status = await statusOf(options);
   if (status === undefined) return operate(request, options, terminal);
   if (request.command === "stop")
     await askNode(options.runDir, status.node, "readiness", "before-stop", RENEW_MS).catch(() => undefined);
@@ -43,7 +44,7 @@ export async function takeOut(request: Removal, options: CostOptions, terminal: 
 
 /** For the commands that may make another copy the primary, and take no node away. */
 export async function moveGroups(request: Move, options: CostOptions, terminal: Terminal): Promise<number> {
-  const status = await statusOf(options.runDir);
+  const status = await statusOf(options);
   const costs = (status?.replication ?? []).flatMap((one) => {
     const to = status && successorIn(request, one, status);
     const { lacks } = one.copies.find(({ node }) => node === to) ?? {};
@@ -102,10 +103,10 @@ async function operateIfAgreed(
 /** For the end of a maintenance, which stops a server that was promoted by hand. `name`: absent for all groups. */
 export async function warnOfForks(
   name: string | undefined,
-  { runDir }: OperateOptions,
+  options: OperateOptions,
   { err }: Terminal,
 ): Promise<void> {
-  const status = await statusOf(runDir);
+  const status = await statusOf(options);
   if (status === undefined) return;
   const meant = name === undefined ? status.replication : [replicationOf(name, status) ?? []].flat();
   for (const { group, primary, copies } of meant ?? []) {
@@ -117,8 +118,8 @@ export async function warnOfForks(
 }
 
 /** If the daemon does not answer, the operation itself says so. */
-async function statusOf(runDirectory: string): Promise<StatusDocument | undefined> {
-  const asked = askReading(runDirectory, { command: "status" }, { timeoutMs: STATUS_MS });
+async function statusOf({ runDir, timeout }: OperateOptions): Promise<StatusDocument | undefined> {
+  const asked = askReading(runDir, { command: "status" }, { timeoutMs: Math.min(STATUS_MS, timeout * 1000) });
   const answer = await asked.catch(() => undefined);
   return answer?.ok === true ? answer.status : undefined;
 }
