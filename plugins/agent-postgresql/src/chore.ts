@@ -2,10 +2,13 @@
 import { errorText, timeLimit } from "@systole/sdk";
 
 const LIMIT_MS = 60_000;
+/** Fewer in a row happen whenever a server stops. */
+const FAILURES = 3;
 
 export class Chore {
-  /** Why the last run has failed. */
+  /** Why the last runs have failed. */
   failure: string | undefined;
+  private failures = 0;
   private running: Promise<void> | undefined;
 
   isRunning(): boolean {
@@ -16,6 +19,9 @@ export class Chore {
   run(work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
     return (this.running ??= work(timeLimit(LIMIT_MS))
       .then(() => undefined, errorText)
-      .then((failure) => void ([this.failure, this.running] = [failure, undefined])));
+      .then((failure) => {
+        this.failures = failure === undefined ? 0 : this.failures + 1;
+        [this.failure, this.running] = [this.failures < FAILURES ? undefined : failure, undefined];
+      }));
   }
 }

@@ -19,7 +19,6 @@ export class Comparison {
   private known: { readonly profile: Profile; readonly digest: string } | undefined;
   private looked: { readonly basis: string; readonly atMs: number } | undefined;
   private found: readonly string[] = [];
-  private failures = 0;
 
   constructor(private readonly server: Server) {}
 
@@ -29,15 +28,14 @@ export class Comparison {
     const all = [
       ...this.found,
       ...(slots.length > 0 ? [listed("the failover slot", slots)] : []),
-      ...(this.failures > 2 ? [`a comparison with the primary: ${this.chore.failure}`] : []),
+      ...(this.chore.failure ? [`a comparison with the primary: ${this.chore.failure}`] : []),
     ];
     return all.length === 0 ? undefined : all.slice(0, MOST_NAMED).join("; ");
   }
 
   /** `digest`: of the profile that the primary has now. */
-  async refresh(digest: string): Promise<void> {
-    await this.chore.run((signal) => this.compare(digest, signal));
-    this.failures = this.chore.failure === undefined ? 0 : this.failures + 1;
+  refresh(digest: string): Promise<void> {
+    return this.chore.run((signal) => this.compare(digest, signal));
   }
 
   private async compare(digest: string, signal: AbortSignal): Promise<void> {
@@ -65,7 +63,9 @@ export class Comparison {
     const hasNewRole = await server.useSlot(synchronizes ? slot : "");
     if (synchronizes) await dropSuperseded(ask, profile.failoverSlots);
     const hasMerged =
-      profile.startFiles !== undefined && unstartable.length === 0 && (await mergeItems(here, profile.items));
+      profile.startFiles !== undefined &&
+      unstartable.length === 0 &&
+      (await mergeItems(here, profile.items, signal));
     if (hasNewRole || hasMerged) await server.reload(signal);
     if (synchronizes && this.missingSlots().length > 0) await this.hurrySlots(signal);
     const own = await readConfiguration(here, ask);

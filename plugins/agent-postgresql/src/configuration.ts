@@ -8,7 +8,7 @@ import { alter, alteredSettings, autoFile } from "./auto-conf.js";
 import { isUnder, type Settings } from "./contract.js";
 import type { Installation, Paths } from "./installation.js";
 import type { Ask } from "./session.js";
-import { serverFile } from "./settings.js";
+import { configured, serverFile } from "./settings.js";
 import { listed } from "./survey.js";
 
 /** These views read the files anew. */
@@ -33,16 +33,21 @@ export interface Configuration {
   readonly items: Settings;
 }
 
-export async function readConfiguration(here: Installation, ask: Ask): Promise<Configuration> {
+/** A file among the `earlier` items stays one, also if it sets nothing any more. */
+export async function readConfiguration(
+  here: Installation,
+  ask: Ask,
+  earlier: Settings = {},
+): Promise<Configuration> {
   type Row = Omit<Configuration, "items"> & { readonly paths: readonly string[] };
   const [row] = await ask<Row>(CONFIGURATION, [[autoFile(here.paths), serverFile(here.paths)]]);
   const { paths, ...rest } = row as Row;
   return {
     ...rest,
-    items: await itemsOf(
-      here,
-      paths.map((path) => `./${relative(here.paths.data, path)}`),
-    ),
+    items: await itemsOf(here, [
+      ...Object.keys(earlier),
+      ...paths.map((path) => `./${relative(here.paths.data, path)}`),
+    ]),
   };
 }
 
@@ -63,7 +68,11 @@ export async function writeBase({ account, paths }: Installation, items: Setting
 }
 
 /** Resolves to whether the server must reload. */
-export async function mergeItems(here: Installation, ofPrimary: Settings): Promise<boolean> {
+export async function mergeItems(
+  here: Installation,
+  ofPrimary: Settings,
+  signal: AbortSignal,
+): Promise<boolean> {
   const base = new Map(Object.entries((await readBase(here)) ?? {}));
   const keys = [...new Set([...base.keys(), ...Object.keys(ofPrimary)])].filter(isInData).toSorted();
   const own = await itemsOf(here, keys);
@@ -71,6 +80,11 @@ export async function mergeItems(here: Installation, ofPrimary: Settings): Promi
     (key) => own[key] === base.get(key) && own[key] !== ofPrimary[key] && isText(ofPrimary[key]),
   );
   for (const key of taken) await writeItem(here, key, ofPrimary[key]);
+  // They may include a file, or name a locale, that this machine lacks.
+  if (taken.length > 0 && !(await configured(here, "port", signal).then(Boolean, () => false))) {
+    for (const key of taken) await writeItem(here, key, own[key]);
+    return false;
+  }
   for (const key of keys.filter((one) => taken.includes(one) || own[one] === ofPrimary[one]))
     if (ofPrimary[key] === undefined) base.delete(key);
     else base.set(key, ofPrimary[key]);
@@ -122,10 +136,10 @@ async function itemsOf(here: Installation, keys: readonly string[]): Promise<Set
   return items;
 }
 
-/** A file that sets nothing on the primary is emptied, because another may still include it. */
 async function writeItem(here: Installation, key: string, value: string | undefined): Promise<void> {
   if (!isFile(key)) return void (await alter(here, key, value));
   const path = join(here.paths.data, key);
+  if (value === undefined) return here.account.remove(path);
   await here.account.mkdir(dirname(path));
-  await here.account.edit(path, value ?? "");
+  await here.account.edit(path, value);
 }

@@ -135,7 +135,14 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
     },
     { names: ["dynamic_library_path"], why: "they are looked for there" },
     {
-      names: ["ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file", "ssl_dh_params_file"],
+      names: [
+        "hba_file",
+        "ssl_cert_file",
+        "ssl_key_file",
+        "ssl_ca_file",
+        "ssl_crl_file",
+        "ssl_dh_params_file",
+      ],
       refers: "file",
       why: "they must exist",
     },

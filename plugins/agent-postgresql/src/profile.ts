@@ -112,7 +112,7 @@ export class ProfileWriter {
 
   private async write(signal: AbortSignal): Promise<void> {
     const [{ here }, ask] = [this.server, this.server.asker(signal)];
-    const configuration = await readConfiguration(here, ask);
+    const configuration = await readConfiguration(here, ask, this.items?.all ?? (await readBase(here)));
     const { commits, plugins, icu, ...slots } = (await ask<Facts>(FACTS))[0] as Facts;
     const found = await this.survey(commits, signal);
     const { needs, startFiles } = await this.look(

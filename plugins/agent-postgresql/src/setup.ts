@@ -190,6 +190,8 @@ export async function release(
   const isCopy = (await isStandby(here)) || lastStart.includes(serverFile(here.paths));
   const isBehind = isCopy && !hasLatestData;
   if (isCopy) await writeRole(here, {});
+  // Nobody would advance the agent's slots, so they would fill the disk.
+  if (isCopy) await account.run(["sh", "-c", 'rm -rf "$0"/pg_replslot/systole_*', data], signal);
   await (isBehind ? here.account.write(signalFile, "") : account.remove(signalFile));
   const keeps = `${data} keeps a copy of the database, which is stopped and no longer follows.`;
   // A machine that had no cluster of Debian before it joined has none again.
