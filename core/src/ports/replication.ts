@@ -95,6 +95,8 @@ export interface ReplicatingAgent extends ResourceAgent {
    * stopped, and is described as a drained standby. `lead` then starts it as the primary, and `start` or a source as a standby.
    */
   keepDormant?(resource: ResourceSpec, signal: AbortSignal): Promise<boolean>;
+  /** Called before another start of a standby that has failed, because an operator may have corrected its settings on the primary `source`. */
+  fetchSettings?(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void>;
   /** Stops a primary in order, and starts it as the primary with the same confirmers. */
   restart?(resource: ResourceSpec, signal: AbortSignal): Promise<void>;
   /** Makes a standby stream from `source`, which may be a standby too, or from none. */

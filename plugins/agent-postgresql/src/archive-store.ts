@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import { alteredSettings } from "./auto-conf.js";
 import type { Settings } from "./contract.js";
-import { environmentOf } from "./debian.js";
+import { runAsServer } from "./environment.js";
 import type { Installation } from "./installation.js";
 import { allConfigured } from "./settings.js";
-import { forksIn, historyOf, walPath } from "./wal.js";
+import { historyOf, walPath } from "./wal.js";
 
 /** Usual archive commands, each with the command that reads what it has written. */
 const READERS: readonly (readonly [RegExp, string])[] = [
@@ -14,7 +14,7 @@ const READERS: readonly (readonly [RegExp, string])[] = [
   [/^(?:.*[;&|] *)?(?:\/usr)?(?:\/bin\/)?cp (?:-\w+ )*"?%p"? ("?[^\s;&|]*%f"?)$/, 'cp $1 "%p"'],
   [/^.*\bgzip (?:-\w+ |< ?)*"?%p"? ?> ?("?[^\s;&|]*%f[.\w]*"?)$/, 'gzip -d <$1 >"%p"'],
 ];
-const IN_DATA = 'cd "$1" && eval "$(cat)" && exec /bin/sh -c "$2"';
+const IN_DATA = 'cd "$1" && exec /bin/sh -c "$2"';
 
 /** Empty: it is not known. */
 export function readerOf(archiveCommand: string): string {
@@ -64,7 +64,7 @@ export class ArchiveStore {
     const history = await this.withFetched(historyOf(timeline), signal, (path) =>
       this.here.account.textOf(path),
     );
-    return forksIn(history ?? "").length > 0;
+    return /^[\d#]/.test(history ?? "");
   }
 
   private async withFetched<Result>(
@@ -87,12 +87,14 @@ export class ArchiveStore {
 
   private async succeeds(command: string, name: string, path: string, signal: AbortSignal): Promise<boolean> {
     if (command === "") return false;
-    const { account, paths } = this.here;
     // `%r` permits a command to delete all that is older.
     const marks: Settings = { "%p": path, "%f": name, "%r": "0".repeat(24) };
     const filled = command.replaceAll(/%[pfr%]/g, (mark) => marks[mark] ?? "%");
-    const input = await environmentOf(this.here);
-    return account.run(["sh", "-c", IN_DATA, "sh", paths.data, filled], signal, { input }).then(
+    return runAsServer(
+      this.here,
+      ["/bin/sh", "-c", IN_DATA, "sh", this.here.paths.data, filled],
+      signal,
+    ).then(
       () => true,
       () => false,
     );

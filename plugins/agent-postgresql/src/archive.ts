@@ -123,32 +123,33 @@ export class Archive {
     const isOpen = (name: string): boolean => isSegment(name) && startOf(name, segmentBytes) >= Number(noted);
     const firstTimeline = timelineOf(all.find((name) => isOpen(name.slice(0, 24))) ?? "");
     for (const name of inherited.filter((one) => !ready.includes(one)))
-      if (isOpen(name) || (isHistory(name) && timelineOf(name) > firstTimeline))
+      if (
+        isOpen(name) ||
+        (!done.has(name) && (await isPlaceholder(this.here, name))) ||
+        (isHistory(name) && timelineOf(name) > firstTimeline)
+      )
         await this.mark(name, "aside");
       else if (!done.has(name)) await this.mark(name, "done");
     await account.remove(this.notePath());
   }
 
   /** Decides about the files that are set aside, and about one that has just failed. */
-  private async settle(
-    { ready, done, inherited }: Files,
-    archiver: Archiver,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { here } = this;
+  private async settle(files: Files, archiver: Archiver, signal: AbortSignal): Promise<void> {
+    const [{ here }, { ready, done }] = [this, files];
+    const placeholders = await this.settlePlaceholders(files, signal);
+    const inherited = files.inherited.filter((name) => !placeholders.includes(name));
     const failing =
       archiver.failed === this.failed ? undefined : ready.find((name) => name === archiver.lastFailed);
     this.failed = archiver.failed;
     const due = inherited.filter(
       (name) => !done.has(name) && !ready.includes(name) && this.isDue(name, archiver),
     );
-    if (failing === undefined && due.length === 0) return;
+    if (failing === undefined && due.length + placeholders.length === 0) return;
     const store = await ArchiveStore.of(here, signal);
     const queue = failing === undefined ? [...due] : ready.slice(ready.indexOf(failing));
     let isSame: boolean | undefined;
     for (; queue[0] !== undefined; queue.shift()) {
-      isSame =
-        (await isPlaceholder(here, queue[0])) || (await store.hasSame(queue[0], timeLimit(FETCH_MS, signal)));
+      isSame = await store.hasSame(queue[0], timeLimit(FETCH_MS, signal));
       if (isSame !== true) break;
       await this.mark(queue[0], "done");
     }
@@ -159,6 +160,26 @@ export class Archive {
       await this.noteRefusal(failing, archiver);
     }
     if (archiver.pid !== null) await here.account.kill(archiver.pid, "SIGHUP");
+  }
+
+  /**
+   * A restore finds the latest timeline only if the archive has each number before it. But no placeholder may replace a real file, so they wait until
+   * the archive can be read. Returns them.
+   */
+  private async settlePlaceholders(
+    { all, inherited, done }: Files,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const names: string[] = [];
+    for (const name of inherited)
+      if (!done.has(name) && (await isPlaceholder(this.here, name))) names.push(name);
+    const store = names.length === 0 ? undefined : await ArchiveStore.of(this.here, signal);
+    for (const name of names) {
+      const isThere = await store?.hasTimeline(timelineOf(name), signal);
+      if (!isThere && !(await store?.hasTimeline(newestTimeline(all), signal))) break;
+      await this.mark(name, isThere ? "done" : "ready");
+    }
+    return names;
   }
 
   private isDue(name: string, { archived }: Archiver): boolean {

@@ -1,8 +1,9 @@
 // Whether a standby could be its primary. It reads the primary's profile, takes over the settings that it safely can, and names the rest.
-import { errorText } from "@systole/sdk";
+import { type CopySource, errorText } from "@systole/sdk";
 import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
 import { type Configuration, differences, mergeItems, readConfiguration } from "./configuration.js";
+import type { Installation } from "./installation.js";
 import { lacksOf } from "./machine.js";
 import { askPrimary, PROFILE_FILE, routeTo } from "./primary-facts.js";
 import { digestOf, ICU, type Profile } from "./profile.js";
@@ -42,18 +43,8 @@ export class Comparison {
     const { server } = this;
     const [{ here, source, observer }, ask] = [server, server.asker(signal)];
     if (source === undefined) return;
-    if (this.known?.digest !== digest) {
-      const route = await routeTo(here, source, signal);
-      const text = await askPrimary(
-        here,
-        route,
-        `select convert_from(pg_read_binary_file('${PROFILE_FILE}'), 'SQL_ASCII')`,
-        signal,
-      );
-      this.known = { profile: JSON.parse(text) as Profile, digest: digestOf(text) };
-    }
+    if (this.known?.digest !== digest) this.known = await profileOf(here, source, signal);
     const { profile } = this.known;
-    const unstartable = await this.missingStartFiles(profile);
     // It may have been promoted meanwhile.
     if (server.source !== source) return;
     const slot = slotOf(source.self);
@@ -62,10 +53,7 @@ export class Comparison {
       profile.failoverSlots.length > 0 && ["", source.self].includes(profile.holders[slot] ?? "none");
     const hasNewRole = await server.useSlot(synchronizes ? slot : "");
     if (synchronizes) await dropSuperseded(ask, profile.failoverSlots);
-    const hasMerged =
-      profile.startFiles !== undefined &&
-      unstartable.length === 0 &&
-      (await mergeItems(here, profile.items, signal));
+    const hasMerged = await takeSettings(here, profile, signal);
     if (hasNewRole || hasMerged) await server.reload(signal);
     if (synchronizes && this.missingSlots().length > 0) await this.hurrySlots(signal);
     const own = await readConfiguration(here, ask);
@@ -73,16 +61,10 @@ export class Comparison {
     this.found = [
       ...new Set([
         ...(await this.ofMachine(own, profile, signal)),
-        ...(other.length > 0 ? unstartable : []),
+        ...(other.length > 0 ? await missingStartFiles(here, profile) : []),
         ...other,
       ]),
     ];
-  }
-
-  /** A standby keeps the settings with which it starts. */
-  private async missingStartFiles({ startFiles = [] }: Profile): Promise<readonly string[]> {
-    const found = await Promise.all(startFiles.map((path) => this.server.here.account.exists(path)));
-    return startFiles.filter((_, index) => !found[index]);
   }
 
   private async ofMachine(
@@ -118,4 +100,32 @@ export class Comparison {
     );
     for (const { pid } of workers) await this.server.here.account.kill(pid, "SIGHUP");
   }
+}
+
+export async function profileOf(
+  here: Installation,
+  source: CopySource,
+  signal: AbortSignal,
+): Promise<{ readonly profile: Profile; readonly digest: string }> {
+  const query = `select convert_from(pg_read_binary_file('${PROFILE_FILE}'), 'SQL_ASCII')`;
+  const text = await askPrimary(here, await routeTo(here, source, signal), query, signal);
+  return { profile: JSON.parse(text) as Profile, digest: digestOf(text) };
+}
+
+/** Takes none with which the server is known not to start. Resolves to whether it must reload. */
+export async function takeSettings(
+  here: Installation,
+  profile: Profile,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const mayStart = profile.startFiles !== undefined && (await missingStartFiles(here, profile)).length === 0;
+  return mayStart && mergeItems(here, profile.items, signal);
+}
+
+async function missingStartFiles(
+  { account }: Installation,
+  { startFiles = [] }: Profile,
+): Promise<readonly string[]> {
+  const found = await Promise.all(startFiles.map((path) => account.exists(path)));
+  return startFiles.filter((_, index) => !found[index]);
 }

@@ -6,6 +6,7 @@ import { dirname, join, relative } from "node:path";
 import { parsedJson } from "@systole/sdk";
 import { alter, alteredSettings, autoFile } from "./auto-conf.js";
 import { isUnder, type Settings } from "./contract.js";
+import { environmentFile } from "./environment.js";
 import type { Installation, Paths } from "./installation.js";
 import type { Ask } from "./session.js";
 import { configured, serverFile } from "./settings.js";
@@ -46,7 +47,7 @@ export async function readConfiguration(
     ...rest,
     items: await itemsOf(here, [
       ...Object.keys(earlier),
-      ...paths.map((path) => `./${relative(here.paths.data, path)}`),
+      ...[...paths, environmentFile(here.paths)].map((path) => `./${relative(here.paths.data, path)}`),
     ]),
   };
 }

@@ -186,6 +186,7 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
       why: "a former primary is copied anew instead of rewound unless it is on",
     },
     { subject: "`pg_hba.conf`", why: "the server must be able to load it" },
+    { subject: "tablespaces", why: "pg_basebackup cannot copy one inside the data directory" },
     { subject: "the database `postgres`", why: "it must exist" },
     { subject: "options of a server that runs before `init`", why: "they must be in its files too" },
     {
@@ -225,6 +226,10 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
   ],
   standby: [{ names: ["hot_standby_feedback", "max_standby_*"], why: "a primary does not use them" }],
   owner: [
+    {
+      subject: "variables of the server",
+      why: "it gets those in Debian's `environment`, or else in `systole.environment` among the data. `init` fills that with the running server's, as far as the loader and usual tools read them",
+    },
     {
       subject: "the directories of tablespaces",
       why: "a standby stops until a new one exists, and the status names it",

@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { hasSystemd } from "@systole/sdk/node";
 import { type Account, isForbidden, isWanted, ofProcess } from "./account.js";
+import { runAsServer } from "./environment.js";
 import type { Installation, Paths } from "./installation.js";
 
 const UNIT_MS = 600_000;
@@ -22,18 +23,6 @@ export async function debianClusters(account: Account): Promise<readonly string[
 /** The directory of the server's socket is missing after a boot without systemd. */
 export async function provideSocketDirectory({ account, paths }: Installation): Promise<void> {
   if (paths.cluster !== undefined) await account.provideDirectory("/run/postgresql", 0o2775);
-}
-
-/** Commands of the shell that set the variables of the server. They may contain secrets, so they belong into the input of a script. */
-export async function environmentOf({ account, paths }: Installation): Promise<string> {
-  if (paths.cluster === undefined) return "";
-  const lines = ((await account.read(join(paths.config, "environment"))) ?? "").matchAll(
-    /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*(?:'(.*)'|([^\s#]*))/gm,
-  );
-  const exports = [...lines].map(
-    ([, name, quoted, bare = ""]) => `export ${name}='${(quoted ?? bare).replaceAll("'", "'\\''")}'\n`,
-  );
-  return `export HOME=/var/lib/postgresql\n${exports.join("")}`;
 }
 
 /** Whether the boot and the package's scripts start the server. Returns what the operator must do if the account may not change that. */
@@ -103,7 +92,8 @@ export async function startAlone(here: Installation, signal: AbortSignal): Promi
   await provideSocketDirectory(here);
   if (paths.cluster !== undefined && hasSystemd())
     await account.systemctl(["start", "--", unitOfCluster(paths)], signal, UNIT_MS);
-  else await account.run(startWords(paths), signal, { timeoutMs: UNIT_MS });
+  else if (paths.cluster !== undefined) await account.run(startWords(paths), signal, { timeoutMs: UNIT_MS });
+  else await runAsServer(here, startWords(paths), signal, { timeoutMs: UNIT_MS });
 }
 
 function startWords({ cluster, programs, config, log }: Paths): readonly string[] {

@@ -1,9 +1,15 @@
 // What this machine has of the files and locales that a database needs.
 import { join, resolve } from "node:path";
+import { runAsServer } from "./environment.js";
 import type { Installation } from "./installation.js";
 
 /** In a process of its own, because a directory of the archive may hang. */
-const LOOK = `echo "library $(getconf GNU_LIBC_VERSION)"; locale -a | sed 's/^/locale /'; for path; do [ ! -e "$path" ] || printf 'file %s\\n' "$path"; done`;
+const LOOK = `PATH=/usr/bin:/bin LC_ALL=C; echo "library $(getconf GNU_LIBC_VERSION)"; locale -a | sed 's/^/locale /'
+for path; do
+  [ -e "$path" ] || continue
+  case $path in *.so) ldd "$path" | awk '/not found/ { print "unloadable", $1; bad = 1 } END { exit bad }' || continue; esac
+  printf 'file %s\\n' "$path"
+done`;
 /** Where builds keep their libraries, seen from their programs. */
 const LIBRARY_DIRECTORIES = ["../lib", "../lib/postgresql", "../lib64/pgsql", "../lib64", "../lib/pgsql"];
 
@@ -14,19 +20,20 @@ export interface Needs {
   readonly library?: string | undefined;
 }
 
-/** Those of `wanted` that this machine has, and its own C library. */
+/** Those of `wanted` that this machine has, its own C library, and the `dependencies` of libraries that it lacks. */
 export async function presentOf(
-  { account }: Installation,
+  here: Installation,
   wanted: Needs,
   signal: AbortSignal,
-): Promise<Needs> {
-  const lines = (await account.run(["sh", "-c", LOOK, "sh", ...wanted.files], signal)).split("\n");
+): Promise<Needs & { readonly dependencies: readonly string[] }> {
+  const lines = (await runAsServer(here, ["/bin/sh", "-c", LOOK, "sh", ...wanted.files], signal)).split("\n");
   const said = (word: string): string[] =>
     lines.flatMap((line) => (line.startsWith(`${word} `) ? line.slice(word.length + 1) : []));
   const plain = (locale: string): string => locale.toLowerCase().replaceAll("-", "");
   const locales = said("locale").map(plain);
   return {
     files: said("file"),
+    dependencies: said("unloadable"),
     locales: wanted.locales.filter((locale) => locales.includes(plain(locale))),
     library: wanted.locales.every((locale) => /^(?:C|POSIX)\b/.test(locale)) ? undefined : said("library")[0],
   };
@@ -38,9 +45,12 @@ export async function lacksOf(
   needs: Needs,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const { files, locales, library } = await presentOf(here, needs, signal);
+  const { files, dependencies, locales, library } = await presentOf(here, needs, signal);
   return [
-    ...needs.files.filter((path) => !files.includes(path)),
+    ...dependencies,
+    ...needs.files.flatMap((path) =>
+      files.includes(path) ? [] : dependencies.length > 0 ? `a usable ${path}` : path,
+    ),
     ...needs.locales.flatMap((locale) => (locales.includes(locale) ? [] : `the locale ${locale}`)),
     ...(needs.library && library && library !== needs.library
       ? [`${needs.library}, which has sorted the indexes, so with its ${library} queries could miss rows`]

@@ -16,6 +16,7 @@ import {
 import { accessFilesElsewhere, restoreAccess } from "./access.js";
 import { Archive } from "./archive.js";
 import { checkSettings } from "./checks.js";
+import { profileOf, takeSettings } from "./comparison.js";
 import { isStandby } from "./data-directory.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
 import { findPostmaster, loadCopies, send } from "./postmaster.js";
@@ -81,6 +82,11 @@ export class PostgresqlAgent implements ReplicatingAgent {
 
   keepDormant(resource: ResourceSpec, signal: AbortSignal): Promise<boolean> {
     return this.copyOf(resource).server.keepDormant(signal);
+  }
+
+  async fetchSettings(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void> {
+    const { here } = this.copyOf(resource);
+    await takeSettings(here, (await profileOf(here, source, signal)).profile, signal);
   }
 
   restart(resource: ResourceSpec, signal: AbortSignal): Promise<void> {

@@ -1,7 +1,9 @@
 // The two roles that the agent needs in the database.
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { pinned } from "./contract.js";
+import { runAsServer } from "./environment.js";
 import type { Installation } from "./installation.js";
 import type { Ask } from "./session.js";
 import { AGENT_ROLE, REPLICATION_ROLE, serverFile } from "./settings.js";
@@ -22,7 +24,7 @@ const CONNECTIONS = `select rolsuper as "isSuperuser", (select count(*) + 2 from
 
 /** Without a server, because the operator's pg_hba.conf may admit no account that the agent has. */
 export async function createRoles(here: Installation, signal: AbortSignal): Promise<void> {
-  const { config, data } = here.paths;
+  const { config, data, programs } = here.paths;
   const statements = [
     ...[AGENT_ROLE, REPLICATION_ROLE].map(
       (role) => `do $$ begin if to_regrole('${role}') is null then create role ${role}; end if; end $$`,
@@ -44,10 +46,15 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
     log_min_error_statement: "panic",
   };
   const options = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
-  await here.program(["postgres", "--single", "-D", config, ...options, "postgres"], signal, {
-    input: `${statements.join("\n")}\n`,
-    timeoutMs: SINGLE_USER_MS,
-  });
+  await runAsServer(
+    here,
+    [join(programs, "postgres"), "--single", "-D", config, ...options, "postgres"],
+    signal,
+    {
+      input: `${statements.join("\n")}\n`,
+      timeoutMs: SINGLE_USER_MS,
+    },
+  );
 }
 
 export async function setPassword(here: Installation, ask: Ask): Promise<void> {

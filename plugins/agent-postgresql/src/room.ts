@@ -49,8 +49,10 @@ export async function planRoom(here: Installation, layout: Layout, signal: Abort
   const isOutside = (path: string): boolean => !`${path}/`.startsWith(`${data}/`);
   const [linked, wanted] = [
     (await realPaths(here, links)).filter(isOutside),
-    Object.keys(layout.tablespaces).filter(isOutside),
+    Object.keys(layout.tablespaces),
   ];
+  const inside = wanted.find((path) => !isOutside(path));
+  if (inside !== undefined) throw new Error(insideText(inside));
   const own = [...linked, ...(earlier?.directories ?? [])];
   for (const path of wanted) await expectDirectory(here, path);
   const tablespaces = [...linked, ...(await realPaths(here, wanted))];
@@ -112,6 +114,10 @@ export async function endPlan(here: Installation): Promise<void> {
   const [{ account, paths }, wal] = [here, await walDirectory(here)];
   if (wal !== undefined) await account.write(join(paths.work, "wal-directory"), wal);
   await account.remove(planFile(paths));
+}
+
+export function insideText(path: string): string {
+  return `pg_basebackup cannot copy the tablespace ${path}, which is inside the data directory; move its tables elsewhere on the primary, and drop it`;
 }
 
 async function realPaths({ account }: Installation, paths: readonly string[]): Promise<readonly string[]> {

@@ -8,6 +8,7 @@ import type { Settings } from "./contract.js";
 import { controlData, isStandby } from "./data-directory.js";
 import { setStartedAtBoot, stopUnit, unitOf } from "./debian.js";
 import { Dormant } from "./dormant.js";
+import { keepEnvironment } from "./environment.js";
 import { markComplete } from "./identity.js";
 import type { Installation } from "./installation.js";
 import { Observer } from "./observer.js";
@@ -104,6 +105,8 @@ export class Server {
     const { here } = this;
     const postmaster = await findPostmaster(here);
     this.dormant.end();
+    if (postmaster?.isOwn === false)
+      await keepEnvironment(here, postmaster.pid, signal).catch(() => undefined);
     const unit = postmaster?.isOwn === false ? await unitOf(here, postmaster.pid, signal) : undefined;
     if (unit !== undefined) await stopUnit(here, unit, signal);
     const answers = postmaster?.isOwn === true && postmaster.isOpen && !postmaster.frozen;

@@ -7,6 +7,7 @@ import { Account, isRoot, nameOfUser, ofProcess, userOf } from "./account.js";
 import { writeRole } from "./auto-conf.js";
 import { checkDatabases, checkSettings } from "./checks.js";
 import { isMountPoint, isStandby, isUsed, kept } from "./data-directory.js";
+import { environmentFile } from "./environment.js";
 import { identityOf } from "./identity.js";
 import {
   canTakeFromBoot,
@@ -65,6 +66,11 @@ export async function propose(
     `The database in ${data} stays as it is, and becomes the primary. PostgreSQL is restarted once, and only Systole starts it from now on.`,
     `It gets the roles ${AGENT_ROLE} and ${REPLICATION_ROLE}, and listens on all addresses, with TLS. Which clients may connect is still up to ${await configured(here, "hba_file", signal)}.`,
     ...(unit === undefined ? [] : [`Run \`systemctl disable ${unit}\` on each machine.`]),
+    ...(parameters["cluster"] === undefined
+      ? [
+          `The variables that its libraries and archiving tools use are kept in ${environmentFile(here.paths)}.`,
+        ]
+      : []),
     ...(await remarksOf(here, askIn, signal)).map((remark) => `Note: ${remark}.`),
   ];
   return { parameters, secrets: ["password"], notes };

@@ -5,6 +5,7 @@ import { checkSettings } from "./checks.js";
 import { isUnder } from "./contract.js";
 import type { Installation } from "./installation.js";
 import type { Postmaster } from "./postmaster.js";
+import { insideText } from "./room.js";
 import type { Ask } from "./session.js";
 import { allConfigured } from "./settings.js";
 import type { AskIn } from "./survey.js";
@@ -31,9 +32,13 @@ export async function whyNotTaken(
   ask: Ask,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const { programs, config } = here.paths;
+  const { programs, config, data } = here.paths;
   if (!(await here.account.exists(join(programs, "pg_waldump"))))
     return `there is no pg_waldump in ${programs}; install it, on some systems with postgresql-contrib`;
+  for (const name of await here.account.namesIn(join(data, "pg_tblspc"))) {
+    const path = await here.account.readlink(join(data, "pg_tblspc", name));
+    if (path?.startsWith(`${data}/`)) return insideText(path);
+  }
   const [refusal] = (await checkSettings(here, signal, ask)).refusals;
   if (refusal !== undefined || postmaster === undefined) return refusal;
   const given = await ask<{ name: string; setting: string }>(

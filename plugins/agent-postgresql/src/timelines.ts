@@ -6,11 +6,13 @@ import { ArchiveStore } from "./archive-store.js";
 import type { Installation, Paths } from "./installation.js";
 import { historyOf, isHistory, newestTimeline, walPath } from "./wal.js";
 
-const PLACEHOLDER = "# Systole has skipped this timeline, because the archive has it.\n";
+const PLACEHOLDER = "# Systole has skipped this timeline, because another primary may have had it.\n";
 /** @limit Databases: Wait of a promotion for the archive, which knows the timelines that are taken. It goes on with the next that it knows to be free. */
 const ASK_MS = 2000;
 /** A forced promotion is far more likely to meet one. */
 const FORCED_ASK_MS = 60_000;
+/** @limit Databases: Timelines that a forced promotion skips while it cannot read the archive. If lost primaries have had more, the archiver gets stuck. */
+const UNSEEN_TIMELINES = 16;
 
 const forcedMark = ({ work }: Paths): string => join(work, "forced");
 
@@ -28,15 +30,14 @@ export async function setForced(here: Installation, isSo: boolean): Promise<void
 /** For a standby that is about to be promoted. */
 export async function skipTakenTimelines(here: Installation, signal: AbortSignal): Promise<void> {
   const { account, paths } = here;
-  const [store, askMs] = [
-    await ArchiveStore.of(here, signal),
-    (await isForced(here)) ? FORCED_ASK_MS : ASK_MS,
-  ];
-  const first = newestTimeline(await account.readdir(walPath(paths))) + 1;
-  for (let next = first; await store.hasTimeline(next, timeLimit(askMs, signal)); next += 1) {
-    await account.write(walPath(paths, `archive_status/${historyOf(next)}.done`), "");
+  const [store, isByForce] = [await ArchiveStore.of(here, signal), await isForced(here)];
+  const has = (timeline: number): Promise<boolean> =>
+    store.hasTimeline(timeline, timeLimit(isByForce ? FORCED_ASK_MS : ASK_MS, signal));
+  const own = newestTimeline(await account.readdir(walPath(paths)));
+  // A command that cannot reach the archive answers as for a file that is missing.
+  const margin = isByForce && store.reader !== "" && !(await has(own)) ? UNSEEN_TIMELINES : 0;
+  for (let next = own + 1; next <= own + margin || (await has(next)); next += 1)
     await account.write(walPath(paths, historyOf(next)), PLACEHOLDER);
-  }
 }
 
 /** No server starts while the last history file is a placeholder. The others stay, because standbys ask for each number. */

@@ -17,6 +17,9 @@ import { Stall } from "./stall.js";
 const CHECKPOINT_MS = 3_600_000;
 /** For so long after its profile has changed, a primary helps its standbys to synchronize failover slots. */
 const SYNCHRONIZE_MS = 60_000;
+/** PostgreSQL keeps the flag of a line that was added and removed again. */
+const PENDING = `select name from pg_settings
+  where pending_restart and (source <> 'default' or lower(name) in (select lower(name) from pg_file_settings))`;
 const LACKS_LINES = `select from pg_hba_file_rules having not bool_or('${REPLICATION_ROLE}' = any (user_name))`;
 
 export class Upkeep {
@@ -124,9 +127,7 @@ export class Upkeep {
   }
 
   private async noteSettings(postmaster: Postmaster, signal: AbortSignal): Promise<void> {
-    const rows = await this.server.asker(signal)<{ name: string }>(
-      "select name from pg_settings where pending_restart",
-    );
+    const rows = await this.server.asker(signal)<{ name: string }>(PENDING);
     const raised = raisedSettings(postmaster);
     // No restart changes what is on the command line for another reason.
     const isPinned = (name: string): boolean =>

@@ -182,6 +182,14 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       await healthy();
     });
 
+    it("gives a standby that does not start the corrected setting", async () => {
+      const primary = await healthy();
+      await alter(primary, "set huge_pages = on");
+      expect(await said(primary, "restart", "db")).toMatch(/^1.*could not map anonymous shared memory/);
+      await alter(primary, "reset huge_pages");
+      expect(await healthy()).toBe(primary);
+    });
+
     it("keeps a standby whose stream breaks while a report holds it up", async () => {
       const primary = await healthy();
       const [standby] = others(primary);
@@ -237,11 +245,26 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       if (!isDebian) await expectSubscribed();
     });
 
+    it("takes no timeline twice in a forced promotion that cannot read the archive", async () => {
+      const { name } = await healthy();
+      const histories = () => readdirSync(shared).filter((file) => file.endsWith(".history"));
+      const last = histories().length + 1;
+      const taken = `${shared}/${(last + 1).toString(16).toUpperCase().padStart(8, "0")}.history`;
+      writeFileSync(taken, `${last}\t9/0\tlost\n`);
+      if (!isDebian) await subscriber("drop subscription feed");
+      await native.lab.systole(name, "disable", "db");
+      await sh(native.lab.node(name), `mount -t tmpfs -o mode=755 none ${shared}`);
+      await native.lab.systole(name, "promote", "db", name, "--accept-loss");
+      await native.lab.systole(name, "enable", "db");
+      await sh(native.lab.node(name), `umount ${shared}`);
+      await expectWholeArchive(await native.whole());
+      await expect.poll(() => histories().length, SOON).toBe(last + 16);
+    });
+
     it("gives up the log for a standby that is away, and stays where it is", async () => {
       const primary = await healthy();
       const [away] = others(primary);
       await alter(primary, "set archive_command = 'true'", "set max_wal_size = '32MB'");
-      if (!isDebian) await subscriber("drop subscription feed");
       await native.lab.power.switchOff(away.name);
       await sh(
         primary,

@@ -88,6 +88,16 @@ function outlookOf(group: string, instances: readonly PlacedInstance[], situatio
   );
   if (obstacle !== undefined) return unserved("obstacle", cannotServe(obstacle.node, obstacle.reason).text);
   if (next !== undefined) return failedOn(next);
+  const isRated = (node: string): boolean =>
+    situation.state.promotion.some((one) => one.group === group && one.node === node);
+  const fresh = instances.find(
+    ({ node }) => node && !isRated(node) && !situation.runningOf(group).some((one) => one.node === node),
+  );
+  if (fresh !== undefined)
+    return unserved(
+      "uncertain",
+      `${fresh.node} has no copy yet, whose agent could say that it may be promoted`,
+    );
   const unheard = situation.state.nodes.find(({ standing }) => standing === "unreachable");
   if (unheard !== undefined) return unserved("obstacle", `${unheard.name} ${STANDINGS.unreachable}`);
   const held = instances.find(({ node = "" }) => situation.standingOf(node) === "maintenance");

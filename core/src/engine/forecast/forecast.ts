@@ -110,7 +110,7 @@ export class Forecaster {
     return first.map((forecast, index) => {
       const worst = outcomes.map((all) => all[index] ?? forecast).find(({ hindrance }) => hindrance);
       const why = `nodes that do not hear each other would race for the witness, and then perhaps ${worst?.hindrance?.why}`;
-      return worst === undefined ? forecast : { ...worst, hindrance: { cause: "race", why } };
+      return worst === undefined ? forecast : { ...worst, hindrance: { cause: "uncertain", why } };
     });
   }
 

@@ -11,9 +11,9 @@ export type Loss =
 export interface Hindrance {
   /**
    * `placement`: the rules and the record leave no node. `obstacle`: only a fault of the other nodes does. `failed`: the group would be tried where
-   * its last start has failed. `copies`: no copy could acknowledge commits with nothing lost. `race`: that depends on which node is faster.
+   * its last start has failed. `copies`: no copy could acknowledge commits with nothing lost. `uncertain`: it cannot be known beforehand.
    */
-  readonly cause: "placement" | "obstacle" | "failed" | "quorum" | "fencing" | "copies" | "race";
+  readonly cause: "placement" | "obstacle" | "failed" | "quorum" | "fencing" | "copies" | "uncertain";
   readonly why: string;
 }
 

@@ -134,7 +134,8 @@ export type ReplicaStep =
   | { readonly kind: "remember"; readonly note: Note }
   /** Compare-and-set against `Facts.recorded`. */
   | { readonly kind: "record"; readonly ledger: Ledger }
-  | { readonly kind: "start"; readonly mayBeDormant: boolean }
+  /** `settingsFrom`: see `ReplicatingAgent.fetchSettings`. */
+  | { readonly kind: "start"; readonly mayBeDormant: boolean; readonly settingsFrom?: CopySource | undefined }
   | { readonly kind: "found"; readonly isForced: boolean }
   /** To the other copies that is no more than a pause of the primary. */
   | { readonly kind: "restart" }

@@ -41,6 +41,7 @@ import {
   REPLICATION_LIMITS,
   type ReplicaStep,
   type Report,
+  sourceOf,
   wait,
 } from "./facts.js";
 import { Failures } from "./failures.js";
@@ -357,9 +358,11 @@ export class Replica {
       note.lineage?.leader === self && nowMs - (this.stoppedSinceMs ?? 0) < REPLICATION_LIMITS.holdStartMs;
     const isOthersTurn =
       livePrimary(facts) === undefined && (syncSet.leader !== self || canElectWithoutSelf(facts, syncSet));
+    const primary = this.failures.reason(nowMs) === undefined ? undefined : livePrimary(facts);
+    const settingsFrom = primary && { ...sourceOf(primary, facts), port: primary.report.port };
     return hasJustLed && isOthersTurn
       ? wait("recovering", "it starts when another copy has been promoted")
-      : { kind: "start", mayBeDormant };
+      : { kind: "start", mayBeDormant, settingsFrom };
   }
 
   private forgetServer(nowMs: number): void {

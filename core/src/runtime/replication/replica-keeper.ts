@@ -237,6 +237,8 @@ export class ReplicaKeeper {
     const { agent, spec } = this.target;
     if (step.kind === "rewind") return agent.rewind(spec, step.source, signal);
     if (step.kind === "start" && step.mayBeDormant && (await agent.keepDormant?.(spec, signal))) return true;
+    if (step.kind === "start" && step.settingsFrom !== undefined)
+      await agent.fetchSettings?.(spec, step.settingsFrom, signal).catch(() => undefined);
     if (step.kind === "save") {
       await this.disk.save(step.note);
       this.note = step.note;

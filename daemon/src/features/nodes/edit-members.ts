@@ -186,7 +186,7 @@ export function deleteNodes(
     const answer = await requestOperation(request, options, terminal);
     if (!answer.ok) return answer;
     const heard = nodes.flatMap(({ name, kind, state }) =>
-      kind === "normal" && state === "active" ? name : [],
+      kind === "normal" && (state === "active" || name === self) ? name : [],
     );
     const machines = names.filter(
       (name) => !nodes.some((node) => node.name === name && node.kind === "arbiter"),

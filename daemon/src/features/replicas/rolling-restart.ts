@@ -34,6 +34,8 @@ const CALM_MS = 500;
 const UPKEEP_MS = 6000;
 /** The standbys get a setting that was just made within this time. */
 const SETTINGS_MS = 3000;
+/** A copy that has failed for so long will not start without an operator. */
+const FAILED_MS = 15_000;
 /** For undoing the moves, also after the operator's time is over. */
 const UNDO_MS = 60_000;
 
@@ -145,11 +147,12 @@ class RollingRestart {
   }
 
   private async recovered(): Promise<void> {
-    for (let calmMs = 0; calmMs < CALM_MS; await sleep(LOOK_EVERY_MS)) {
+    for (let calmMs = 0, failedMs = 0; calmMs < CALM_MS; await sleep(LOOK_EVERY_MS)) {
       const status = this.context.handle.status();
       const problem =
         shortfallOf([this.before], status) ?? (status.policy.stable ? undefined : status.policy.why);
-      if (this.signal.aborted) throw new StepFailure(problem ?? "its time is over");
+      if (this.now().copies.some(({ state }) => state === "failed")) failedMs += LOOK_EVERY_MS;
+      if (this.signal.aborted || failedMs > FAILED_MS) throw new StepFailure(problem ?? "its time is over");
       calmMs = problem === undefined ? calmMs + LOOK_EVERY_MS : 0;
     }
   }

@@ -197,7 +197,9 @@ export function obstaclesInCluster(
     inSettings.error(
       WHOLE_FILE,
       "change.needs-restart",
-      `${name} is not in the new configuration, but its daemon runs; run \`systole node delete ${name}\`, which stops and deletes it`,
+      living.some((node) => node.name === name && node.state === "init")
+        ? `this node has just started, and does not know yet whether ${name} runs; try again in half a minute`
+        : `${name} is not in the new configuration, but its daemon runs; run \`systole node delete ${name}\`, which stops and deletes it`,
     );
   const [was, is] = [running.arbiter, model.arbiter];
   const swapsRole = model.nodes.includes(was?.name ?? "") || running.nodes.includes(is?.name ?? "");

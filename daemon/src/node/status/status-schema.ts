@@ -275,7 +275,7 @@ const Risk = v.object({
   without: described(v.string(), "the node or witness after whose loss no node would serve the group"),
   cause: described(
     v.string(),
-    "a fixed word: `placement`, `obstacle`, `failed`, `quorum`, `fencing`, `copies` or `race`",
+    "a fixed word: `placement`, `obstacle`, `failed`, `quorum`, `fencing`, `copies` or `uncertain`",
   ),
   why: described(v.string(), "a sentence"),
   mayLose: optional(v.string(), "the commits that only that node may have"),

@@ -106,9 +106,9 @@ export function wrongAmong(
   setting: Setting,
   lost?: string,
 ): readonly string[] {
-  // Whether a start fails again, whether a fence that is under way succeeds, and who wins a race is not known beforehand.
+  // Whether a start fails again, or a fence that is under way succeeds, is not known beforehand.
   const certain = forecast.filter(
-    ({ hindrance }) => !["failed", "fencing", "race"].includes(hindrance?.cause ?? ""),
+    ({ hindrance }) => !["failed", "fencing", "uncertain"].includes(hindrance?.cause ?? ""),
   );
   const enough = certain.some(({ hindrance }) => hindrance !== undefined) ? TAKEOVER_DEADTIMES : 4;
   let wrong: readonly GroupForecast[] = [];
