@@ -17,11 +17,12 @@ export class Chore {
 
   /** Joins the run that is under way, if there is one. Never rejects. */
   run(work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
-    return (this.running ??= work(timeLimit(LIMIT_MS))
-      .then(() => undefined, errorText)
-      .then((failure) => {
-        this.failures = failure === undefined ? 0 : this.failures + 1;
-        [this.failure, this.running] = [this.failures < FAILURES ? undefined : failure, undefined];
-      }));
+    return (this.running ??= this.note(work(timeLimit(LIMIT_MS))));
+  }
+
+  private async note(work: Promise<unknown>): Promise<void> {
+    const failure = await work.then(() => undefined, errorText);
+    this.failures = failure === undefined ? 0 : this.failures + 1;
+    [this.failure, this.running] = [this.failures < FAILURES ? undefined : failure, undefined];
   }
 }

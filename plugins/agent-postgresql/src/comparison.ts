@@ -12,7 +12,7 @@ import { dropSuperseded, slotOf } from "./slots.js";
 import { listed } from "./survey.js";
 
 /** Files may be removed at any time. */
-const LOOK_AGAIN_MS = 30_000;
+const LOOK_AGAIN_MS = 60_000;
 const MOST_NAMED = 3;
 
 export class Comparison {

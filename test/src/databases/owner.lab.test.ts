@@ -277,5 +277,11 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       await native.lab.power.switchOn(away.name);
       expect(await healthy()).toBe(primary);
     });
+
+    it("leaves no slot of its own in a database that is removed", async () => {
+      await native.lab.systole("alpha", "remove", "db", "--yes");
+      for (const machine of native.lab.nodes)
+        await expect.poll(() => sh(machine, `ls ${native.data}/pg_replslot`), SOON).not.toContain("systole_");
+    });
   });
 });

@@ -203,7 +203,10 @@ export class GroupSync {
     const results = [own, ...(await Promise.all(offered.map((state) => this.offer(state, cause))))];
     const dead = states.filter((state) => !state.ok && state.code === "dead").map(({ node }) => node);
     const failed = results.find(({ ok, node }) => !ok && !dead.includes(node));
-    this.report(failed && namedReason(failed));
+    // An edit during the copy is no problem: the next look copies it.
+    const isOvertaken =
+      cause === "auto" && !own.ok && fingerprintOf(await this.files.list(service())) !== fingerprintOf(files);
+    if (!isOvertaken) this.report(failed && namedReason(failed));
     return results;
   }
 
