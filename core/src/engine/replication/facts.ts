@@ -82,6 +82,8 @@ export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemo
   readonly followers?: CopyState["followers"] | undefined;
   readonly stuckFollowers?: readonly string[] | undefined;
   readonly confirmers?: Confirmers | undefined;
+  /** Those of `confirmers` that may still lack what was acknowledged before. */
+  readonly joining?: readonly string[] | undefined;
   readonly obstacle?: string | undefined;
   readonly restartFor?: string | undefined;
   readonly isDormant?: boolean | undefined;

@@ -46,7 +46,8 @@ export function givesWay(facts: Facts): boolean {
 }
 
 /** Whether the standby of this name could take over from the primary at once. */
-function keepsUp(name: string, { followers, stuckFollowers, confirmers }: Report): boolean {
+function keepsUp(name: string, { followers, stuckFollowers, confirmers, joining, outage }: Report): boolean {
+  if (outage !== undefined && joining?.includes(name) === true) return false;
   // A server that hangs names no followers.
   if (followers === undefined) return confirmers?.nodes.includes(name) === true;
   const isStuck = stuckFollowers?.includes(name) === true;

@@ -75,6 +75,7 @@ export const readReport = fromJson(
     followers: maybe(mapOf(count)),
     stuckFollowers: maybe(listOf(name)),
     confirmers: maybe(fields<Confirmers>(CONFIRMERS)),
+    joining: maybe(listOf(name)),
     obstacle: maybe(text),
     restartFor: maybe(text),
     isDormant: flag,

@@ -89,6 +89,8 @@ export class Replica {
   private stoppedSinceMs: number | undefined;
   /** The ballot in which a write was confirmed since the promotion. */
   private serves: Ballot | undefined;
+  /** The standbys of the last `confirm` that has succeeded. */
+  private joined: readonly string[] | undefined;
 
   order(order: Memory["order"]): void {
     this.memory.order = order;
@@ -193,7 +195,7 @@ export class Replica {
         return;
       case "confirm":
         memory.confirmed = memory.enforced = step.confirmers;
-        this.serves = note.ballot;
+        [this.serves, this.joined] = [note.ballot, step.confirmers.nodes];
         return;
       case "rewind":
       case "copy":
@@ -260,6 +262,7 @@ export class Replica {
 
   private ofPrimary({ copy, nowMs }: Facts): Partial<Report> & Pick<Report, "state"> {
     const { followers, stuckFollowers, confirmers = this.memory.confirmed, port, unreplicated } = copy;
+    const joining = confirmers?.nodes.filter((name) => this.joined?.includes(name) === false) ?? [];
     const [waits, failure] = [this.unconfirmed.reason(nowMs), this.failures.reason(nowMs)];
     const outage =
       this.stall.reason(nowMs) ??
@@ -271,6 +274,7 @@ export class Replica {
       stuckFollowers,
       confirmers,
       outage,
+      ...(joining.length > 0 && { joining }),
       port,
       unreplicated,
     };

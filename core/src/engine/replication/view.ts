@@ -60,7 +60,8 @@ function copyView(peer: Peer, primary: Report | undefined): ReplicaView {
   return {
     node,
     state,
-    isSynchronous: primary?.confirmers?.nodes.includes(name) === true,
+    isSynchronous:
+      primary?.confirmers?.nodes.includes(name) === true && primary.joining?.includes(name) !== true,
     isCurrent: report?.data === "current",
     mayLead,
     ...defined({ why, progress, position, lagBytes, obstacle, restartFor, latestWriteMs }),

@@ -74,6 +74,15 @@ it.each([
   expect(await cluster.serves(14_000)).toBe(true);
 });
 
+it("offers no move to a standby that was being put in force when the primary's disk hung", async () => {
+  const { cluster, time, alpha, bravo } = await open("two nodes alone");
+  await cluster.stop(alpha);
+  restart(cluster, alpha);
+  await time.run(30_000, () => (bravo.server.isHung = bravo.server.confirmers.count > 0));
+  await time.run(8000);
+  expect(cluster.view()?.copies[0]).toMatchObject({ isSynchronous: false, mayLead: false });
+});
+
 it("keeps a primary whose disk is only slow", async () => {
   const { cluster, time, bravo } = await open("two nodes and a witness");
   const { term } = cluster.view() ?? {};

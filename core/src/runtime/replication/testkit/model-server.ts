@@ -146,7 +146,11 @@ export class ModelServer {
         }),
       confirm: async (_, confirmers, signal) => {
         await onServer(signal, () => void (this.confirmers = confirmers));
-        for (const { length } = this.log; !this.isConfirmed(length); await around.sleep(signal))
+        for (
+          const { length } = this.log;
+          this.isHung || !this.isConfirmed(length);
+          await around.sleep(signal)
+        )
           if (this.state === "stopped") refuse("the server has ended");
       },
       rewind: (_, source, signal) => this.replace(source, signal, true),
