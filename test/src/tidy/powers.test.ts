@@ -18,6 +18,9 @@ describe("the published code", () => {
       "daemon/src/node/heartbeat/client-programs.ts",
       "plugins/agent-command/src/shell.ts",
       "plugins/agent-ocf/src/run-script.ts",
+      // As the account of the server: its archive commands, and a fixed script.
+      "plugins/agent-postgresql/src/archive-store.ts",
+      "plugins/agent-postgresql/src/machine.ts",
     ]);
     expect(
       files(/\bshell: (true|["'`])|import \{[^}]*\bexec(Sync)?\b[^}]*\} from "node:child_process"/),
