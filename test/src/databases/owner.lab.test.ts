@@ -256,9 +256,10 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       await sh(native.lab.node(name), `mount -t tmpfs -o mode=755 none ${shared}`);
       await native.lab.systole(name, "promote", "db", name, "--accept-loss");
       await native.lab.systole(name, "enable", "db");
+      await native.writesAgain();
       await sh(native.lab.node(name), `umount ${shared}`);
       await expectWholeArchive(await native.whole());
-      await expect.poll(() => histories().length, SOON).toBe(last + 16);
+      await expect.poll(histories, SOON).toHaveLength(last + 16);
     });
 
     it("gives up the log for a standby that is away, and stays where it is", async () => {

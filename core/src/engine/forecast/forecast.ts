@@ -109,7 +109,7 @@ export class Forecaster {
     if (outcomes.length === 1) return first;
     return first.map((forecast, index) => {
       const worst = outcomes.map((all) => all[index] ?? forecast).find(({ hindrance }) => hindrance);
-      const why = `nodes that do not hear each other would race for the witness, and then perhaps ${worst?.hindrance?.why}`;
+      const why = `the other nodes do not all hear each other, so perhaps ${worst?.hindrance?.why}`;
       return worst === undefined ? forecast : { ...worst, hindrance: { cause: "uncertain", why } };
     });
   }

@@ -60,7 +60,7 @@ export function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]
 
 /**
  * `standpoints`: one of each node that is there. There are several results if survivors that do not reach each other would race for the lease of a
- * witness: one for each that may win.
+ * witness, or would each serve.
  */
 export function prospectsOf(
   rules: QuorumRules,
@@ -77,7 +77,7 @@ export function prospectsOf(
     .filter(({ present }) => askers.some(({ node }) => !present.includes(node)))
     .map(({ node }) => node);
   const winners = rivals.length === 0 ? [undefined] : rivals.includes(holder ?? "") ? [holder] : rivals;
-  return winners.map((winner) => prospectsWith(winner, rules, standpoints, losses));
+  return winners.flatMap((winner) => prospectsWith(winner, rules, standpoints, losses));
 }
 
 function prospectsWith(
@@ -85,7 +85,7 @@ function prospectsWith(
   rules: QuorumRules,
   standpoints: readonly Standpoint[],
   losses: readonly Loss[],
-): Prospects {
+): readonly Prospects[] {
   const gone = namesOf(losses, "lost", "stopped", "deleted");
   const reachOf = ({ present }: Standpoint): number => present.filter((name) => !gone.includes(name)).length;
   const survivors = standpoints
@@ -96,16 +96,25 @@ function prospectsWith(
   const coordinator = survivors.find(({ noService }) => noService === undefined);
   if (coordinator === undefined) {
     const [{ noService = NO_NODE, whyNoRecord: why } = {}] = survivors;
-    return { noService, whyNoRecord: why, outcasts: [], noStarts: [] };
+    return [{ noService, whyNoRecord: why, outcasts: [], noStarts: [] }];
   }
-  return {
-    noService: undefined,
-    whyNoRecord: coordinator.whyNoRecord,
-    outcasts: survivors.flatMap(({ node, noService }) => (noService === undefined ? [] : node)),
-    noStarts: survivors.flatMap(({ node, noService, noStart = coordinator.noStart }) =>
-      noStart && !noService ? [[node, noStart]] : [],
-    ),
-  };
+  // Without a quorum, survivors that it does not reach go on by themselves.
+  const others = survivors.filter(
+    ({ node, noService }) => noService === undefined && !coordinator.present.includes(node),
+  );
+  return [coordinator, ...others].map((head) => {
+    const side = survivors.filter(
+      ({ node, noService }) => noService === undefined && head.present.includes(node),
+    );
+    return {
+      noService: undefined,
+      whyNoRecord: head.whyNoRecord,
+      outcasts: survivors.flatMap((one) => (side.includes(one) ? [] : one.node)),
+      noStarts: side.flatMap(({ node, noStart = head.noStart }) =>
+        noStart ? [[node, noStart] as const] : [],
+      ),
+    };
+  });
 }
 
 const NO_NODE: Hindrance = { cause: "placement", why: "no other node is there" };
