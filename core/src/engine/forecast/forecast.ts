@@ -32,6 +32,8 @@ export interface HostFacts {
 export interface Picture {
   readonly quorum: QuorumRules;
   readonly standpoint: Standpoint;
+  /** The nodes that are present, and may not serve now. Placement does not count on them. */
+  readonly apart: readonly string[];
   readonly rules: PlacementRules;
   readonly record: ClusterRecord;
   readonly placer: Placer;
@@ -98,18 +100,22 @@ export class Forecaster {
   }
 
   *after(given: readonly Loss[]): Work<readonly GroupForecast[]> {
-    const { quorum, rules } = this.picture;
+    const { quorum, rules, apart } = this.picture;
     const asked = given.map((loss) =>
       "group" in loss ? { ...loss, group: groupNames(rules.groups).get(loss.group) ?? loss.group } : loss,
     );
     const outcomes: (readonly GroupForecast[])[] = [];
-    for (const prospects of prospectsOf(quorum, this.standpoints, asked))
-      outcomes.push(yield* this.outcome(asked, prospects));
+    const possible = prospectsOf(quorum, this.standpoints, asked);
+    const gone = namesOf(asked, "lost", "stopped", "deleted");
+    const mayReturn = possible.some(
+      ({ noService, outcasts }) => !noService && apart.some((name) => ![...gone, ...outcasts].includes(name)),
+    );
+    for (const prospects of possible) outcomes.push(yield* this.outcome(asked, prospects));
     const [first = []] = outcomes;
-    if (outcomes.length === 1) return first;
+    if (outcomes.length === 1 && !mayReturn) return first;
     return first.map((forecast, index) => {
       const worst = outcomes.map((all) => all[index] ?? forecast).find(({ hindrance }) => hindrance);
-      const why = `the other nodes do not all hear each other, so perhaps ${worst?.hindrance?.why}`;
+      const why = `the nodes do not all hear each other, so perhaps ${worst?.hindrance?.why}`;
       return worst === undefined ? forecast : { ...worst, hindrance: { cause: "uncertain", why } };
     });
   }

@@ -60,7 +60,7 @@ export function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]
 
 /**
  * `standpoints`: one of each node that is there. There are several results if survivors that do not reach each other would race for the lease of a
- * witness, or would each serve.
+ * witness, would each serve, or are about to fence each other.
  */
 export function prospectsOf(
   rules: QuorumRules,
@@ -77,7 +77,14 @@ export function prospectsOf(
     .filter(({ present }) => askers.some(({ node }) => !present.includes(node)))
     .map(({ node }) => node);
   const winners = rivals.length === 0 ? [undefined] : rivals.includes(holder ?? "") ? [holder] : rivals;
-  return winners.flatMap((winner) => prospectsWith(winner, rules, standpoints, losses));
+  const all = winners.flatMap((winner) => prospectsWith(winner, rules, standpoints, losses));
+  const victims = left.flatMap(({ node }) => (left.some((one) => one.unfenced.includes(node)) ? node : []));
+  if (victims.length === 0) return all;
+  const fenced = prospectsOf(rules, standpoints, [
+    ...losses,
+    ...victims.map((name) => ({ how: "lost", name }) as const),
+  ]);
+  return [...all, ...fenced.map((one) => ({ ...one, outcasts: [...one.outcasts, ...victims] }))];
 }
 
 function prospectsWith(

@@ -162,6 +162,7 @@ export abstract class PlacementStrategy implements RecordFacts {
     const [present, roll] = [[world.self, ...peers], this.keeper.roll()];
     return {
       standpoint: { ...standpoint, node: world.self, present, roll },
+      apart: peers.filter((name) => !reachedAmong(world.peers).includes(name)),
       rules: this.rules,
       record: this.record(),
       placer: this.placer(groups, world),

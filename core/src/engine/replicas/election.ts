@@ -11,6 +11,7 @@ import { holdsData, promotedBy } from "../ownership/copy-claims.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { peerOf, reportOn, type World } from "../ownership/world.js";
 import { because, type Reason } from "../reason.js";
+import { isMust } from "../rules/dependencies.js";
 import type { Calls } from "./calls.js";
 import type { Notifications } from "./notifications.js";
 
@@ -42,6 +43,8 @@ export class Elections {
   admitted(scores: PromotionScores, order: Order): PromotionScores {
     const admitted = new Map(scores);
     this.waits.clear();
+    // Also one that nothing waits for any more, or its deadline would stay in the past.
+    for (const survey of this.surveys.values()) if (order.world.nowMs >= survey.untilMs) this.close(survey);
     for (const group of new Set(order.groups.flatMap(({ spec }) => promotedBy(spec.key) ?? []))) {
       const promotions = order.promotionsOf(group);
       const holders = promotions.flatMap(({ claim: { owner = "" } }) =>
@@ -89,7 +92,9 @@ export class Elections {
     const hasData = copies.some(({ spec }) => holdsData(spec));
     const former = formerHolder(order.promotionsOf(group), holders, world);
     if (former !== undefined && !hasData) return undefined;
-    const starting = copies.find((one) => order.isDue(one) && !this.isDoubtful(group, one, world))?.spec.home;
+    const starting = copies.find(
+      (one) => order.isDue(one) && !this.isDoubtful(group, one, world) && !isCutOff(one, order),
+    )?.spec.home;
     if (former !== undefined || starting !== undefined) this.endSurvey(group);
     if (former !== undefined)
       return because("placement", [former], `no other copy is promoted while that on ${former} may be`);
@@ -120,21 +125,33 @@ export class Elections {
       this.surveys.set(group, { of, call, untilMs: world.nowMs + LIMITS.surveyMs });
       return false;
     }
-    if (
-      survey.call !== undefined &&
-      world.nowMs < survey.untilMs &&
-      !calls.isAnsweredByAll(survey.call, world)
-    )
-      return false;
-    calls.end(survey.call);
-    survey.call = undefined;
+    if (survey.call !== undefined && !calls.isAnsweredByAll(survey.call, world)) return false;
+    this.close(survey);
     return true;
+  }
+
+  private close(survey: Survey): void {
+    this.calls.end(survey.call);
+    survey.call = undefined;
   }
 
   private endSurvey(group: string): void {
     this.calls.end(this.surveys.get(group)?.call);
     this.surveys.delete(group);
   }
+}
+
+/** The node of the copy does not hear that of a group after which it starts, so it will not start. */
+function isCutOff(copy: GroupClaim, order: Order): boolean {
+  const { misses } = peerOf(order.world, copy.spec.home) ?? {};
+  return order.situation
+    .needsOf(copy.spec.copyOf ?? "")
+    .filter(isMust)
+    .some(
+      (need) =>
+        misses !== undefined &&
+        order.neededBy(copy, need).every(({ claim }) => misses.has(claim.owner ?? "")),
+    );
 }
 
 /** A node that is no suitable holder, and on which a copy may still be promoted. */

@@ -1,4 +1,4 @@
-// Lives in which a forecast was wrong.
+// Lives in which a forecast was wrong, or the engine did not keep to it.
 import { expect, it } from "vitest";
 import { forecastLife } from "./life.js";
 
@@ -9,4 +9,8 @@ it.each([
   [429_495_239, "a peer without a quorum counts for that of another"],
   [699_563_654, "a frozen cluster places nothing anew"],
   [1_183_790_449, "survivors without a quorum go on apart"],
+  [1_345_880, "one survivor is about to fence another"],
+  [1_176_313_290, "a node gets the quorum back by the loss"],
+  [1_159_019_414, "an election waits for no copy that a cut keeps from starting"],
+  [231_098_489, "the last copy stops while the agents are asked"],
 ])("seed %i: %s", (seed) => expect(forecastLife(seed).complaints).toEqual([]));
