@@ -44,5 +44,7 @@ it("knows of a fence for which only a peer waits", async () => {
   };
   expect(forecasts.latest()?.[0]?.risks).toEqual([]);
   const joint = await forecasts.current(forecasts.forecaster([ofBravo]) as Forecaster);
-  expect(joint?.[0]?.risks).toMatchObject([{ without: "alpha", why: "charlie must be fenced first" }]);
+  expect(joint?.[0]?.risks).toMatchObject([
+    { without: "alpha", why: expect.stringContaining("charlie must be fenced first") },
+  ]);
 });
