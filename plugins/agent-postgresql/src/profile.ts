@@ -23,6 +23,8 @@ const FACTS = `select ${ICU} as icu, pg_snapshot_xmax(pg_current_snapshot()) || 
 
 /** After a survey of the catalogs, the next waits so many times as long as it took. */
 const SURVEY_PAUSE = 30;
+/** The first profile waits, because the address of a new primary needs the processor more. */
+const FIRST_MS = 1000;
 /** Files may be installed at any time. */
 const LOOK_AGAIN_MS = 60_000;
 /** The standbys have taken a change over after this time. */
@@ -112,6 +114,7 @@ export class ProfileWriter {
 
   private async write(signal: AbortSignal): Promise<void> {
     const [{ here }, ask] = [this.server, this.server.asker(signal)];
+    if (this.digest === undefined) await pause(here.host.clock, FIRST_MS, signal);
     const configuration = await readConfiguration(here, ask, this.items?.all ?? (await readBase(here)));
     const { commits, plugins, icu, ...slots } = (await ask<Facts>(FACTS))[0] as Facts;
     const found = await this.survey(commits, signal);
