@@ -2,7 +2,7 @@
 //
 // 1. The primary tells its standbys from where on its log is not archived, and they keep that log.
 // 2. A new primary inherits it, and hands its archiver what the archive lacks.
-// 3. A former primary archives what is left with it.
+// 3. A former primary archives the files that it had not archived yet.
 //
 // A file may so be offered twice, which many commands refuse. That must not hold up the files after it.
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 // The owner's configuration on one node, and how a standby takes over that of its primary.
 //
-// What is in the data directory is merged in three ways, because `systole sync` does not copy it. Each setting of ALTER SYSTEM and each file is one
+// `systole sync` copies nothing in the data directory, so the agent makes a three-way merge there. Each setting of ALTER SYSTEM and each file is one
 // item. The base has the items as they were when the nodes last agreed, so a standby can tell the primary's change from its own, which it keeps.
 import { dirname, join, relative } from "node:path";
 import { parsedJson } from "@systole/sdk";

@@ -20,7 +20,7 @@ export const RULES = {
 export interface Term {
   /** Of settings. A `*` stands for any text. */
   readonly names?: readonly string[];
-  /** In place of `names`, for what is no setting. */
+  /** Describes a term that is not a setting, and so has no `names`. */
   readonly subject?: string;
   readonly value?: string;
   /** The first and the last major version that has it. */

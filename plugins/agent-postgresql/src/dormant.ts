@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { type CopyState, errorText } from "@systole/sdk";
 import { controlData, hasUnloggedTables, isStandby, slotsOfOwner } from "./data-directory.js";
+import { controlFile } from "./identity.js";
 import type { Installation } from "./installation.js";
 import { isForced } from "./timelines.js";
 import { endOfLog, positionOf } from "./wal.js";
@@ -62,6 +63,6 @@ export class Dormant {
 
   private async writtenMs(): Promise<number | undefined> {
     const { account, paths } = this.here;
-    return (await account.stat(join(paths.data, "global/pg_control")))?.mtimeMs;
+    return (await account.stat(controlFile(paths)))?.mtimeMs;
   }
 }

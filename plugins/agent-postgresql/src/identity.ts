@@ -12,7 +12,7 @@ export const OWN_LABEL = "copy for a standby of Systole";
 /** The control file begins with the system identifier. The state at this offset is 1, in either byte order, after the clean shutdown of a primary. */
 const STATE_OFFSET = 16;
 
-const controlFile = ({ data }: Paths): string => join(data, "global/pg_control");
+export const controlFile = ({ data }: Paths): string => join(data, "global/pg_control");
 /** Keeps the id if the label is deleted. */
 const idFile = ({ data }: Paths): string => join(data, "systole.copy");
 /** Names the directory that is being rewound or emptied. It cannot be inside, where pg_rewind would delete it. Systole 1.1 leaves it empty. */

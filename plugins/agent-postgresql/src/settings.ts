@@ -47,8 +47,8 @@ export async function allConfigured(
 }
 
 /**
- * Writes the configuration of the server but for its role. `access` and what is pinned are also on its command line, but a reload compares that with
- * the files, and would complain.
+ * Writes the server's configuration file, which does not contain its role. The file repeats the settings of the command line, because a reload
+ * complains if the two differ.
  */
 export async function prepareSettings(
   here: Installation,

@@ -129,7 +129,7 @@ export class Upkeep {
   private async noteSettings(postmaster: Postmaster, signal: AbortSignal): Promise<void> {
     const rows = await this.server.asker(signal)<{ name: string }>(PENDING);
     const raised = raisedSettings(postmaster);
-    // No restart changes what is on the command line for another reason.
+    // A pinned setting stays on the command line after a restart. A raised limit does not.
     const isPinned = (name: string): boolean =>
       !raised.includes(name) && postmaster.args.some((word) => word.startsWith(`--${name}=`));
     const lowered =

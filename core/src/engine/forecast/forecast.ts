@@ -16,7 +16,7 @@ import type { CopyForecast, CopyLoss } from "../replication/forecast.js";
 import type { Work } from "../rules/allocation.js";
 import { groupNames } from "../rules/situation.js";
 import type { Hindrance, Loss, Outlook, Placer } from "./outlook.js";
-import { namesOf, prospectsOf, type Prospects, type QuorumRules, type Standpoint } from "./survivors.js";
+import { goneAfter, prospectsOf, type Prospects, type QuorumRules, type Standpoint } from "./survivors.js";
 
 /** What only the host of the engine knows. */
 export interface HostFacts {
@@ -106,7 +106,7 @@ export class Forecaster {
     );
     const outcomes: (readonly GroupForecast[])[] = [];
     const possible = prospectsOf(quorum, this.standpoints, asked);
-    const gone = namesOf(asked, "lost", "stopped", "deleted");
+    const gone = goneAfter(asked);
     const mayReturn = possible.some(
       ({ noService, outcasts }) => !noService && apart.some((name) => ![...gone, ...outcasts].includes(name)),
     );
@@ -129,7 +129,7 @@ export class Forecaster {
     const noStartOn = new Map(noStarts);
     const copies = this.copiesAfter(losses, whyNoRecord);
     const placed = yield* placer.place({
-      gone: namesOf(losses, "lost", "stopped", "deleted"),
+      gone: goneAfter(losses),
       record: losses.flatMap(changesOf).reduce((last, change) => changedRecord(last, change), record),
       elections: copies.filter(({ group, nodes }) => nodes.join() !== this.served.get(group)?.join()),
     });

@@ -54,7 +54,12 @@ export interface Prospects extends Omit<Permissions, "noStart" | "needsLease"> {
   readonly noStarts: readonly (readonly [string, Hindrance])[];
 }
 
-export function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]): readonly string[] {
+/** The nodes and witnesses that no longer run. */
+export function goneAfter(losses: readonly Loss[]): readonly string[] {
+  return namesOf(losses, "lost", "stopped", "deleted");
+}
+
+function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]): readonly string[] {
   return losses.flatMap(({ how, name }) => (ways.includes(how) ? name : []));
 }
 
@@ -67,7 +72,7 @@ export function prospectsOf(
   standpoints: readonly Standpoint[],
   losses: readonly Loss[],
 ): readonly Prospects[] {
-  const gone = namesOf(losses, "lost", "stopped", "deleted");
+  const gone = goneAfter(losses);
   const left = standpoints.filter(({ node }) => !gone.includes(node));
   const holder = left.find(({ node, leaseHolder }) => leaseHolder === node)?.node;
   const askers = left.filter(
@@ -93,7 +98,7 @@ function prospectsWith(
   standpoints: readonly Standpoint[],
   losses: readonly Loss[],
 ): readonly Prospects[] {
-  const gone = namesOf(losses, "lost", "stopped", "deleted");
+  const gone = goneAfter(losses);
   const reachOf = ({ present }: Standpoint): number => present.filter((name) => !gone.includes(name)).length;
   const survivors = standpoints
     .filter(({ node }) => !gone.includes(node))
@@ -128,7 +133,7 @@ const NO_NODE: Hindrance = { cause: "placement", why: "no other node is there" }
 
 function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
   const { isolation } = side;
-  const [gone, deleted] = [namesOf(losses, "lost", "stopped", "deleted"), namesOf(losses, "deleted")];
+  const [gone, deleted] = [goneAfter(losses), namesOf(losses, "deleted")];
   const members = side.members.filter((name) => !deleted.includes(name));
   const left = members.filter((name) => side.present.includes(name) && !gone.includes(name));
   const { verdict, why, isLease = false } = answerTo(left, members, gone, side);

@@ -82,7 +82,7 @@ export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemo
   readonly followers?: CopyState["followers"] | undefined;
   readonly stuckFollowers?: readonly string[] | undefined;
   readonly confirmers?: Confirmers | undefined;
-  /** Those of `confirmers` that may still lack what was acknowledged before. */
+  /** The new standbys among `confirmers`. They may still lack writes that were acknowledged without them. */
   readonly joining?: readonly string[] | undefined;
   readonly obstacle?: string | undefined;
   readonly restartFor?: string | undefined;
