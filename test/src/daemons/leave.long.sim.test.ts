@@ -45,6 +45,15 @@ it("hands over without a lost request and gives the files back, and needs --forc
   await alpha.must("node delete charlie");
 });
 
+it("names the copied files that stay", async () => {
+  const { cluster, alpha, bravo } = await withSites(2);
+  const key = "/etc/shop.key";
+  alpha.write(key, "secret", 0o600);
+  await set(alpha, { sync: { web: { paths: ["/etc/nginx", key], copy: "auto" } } }).must("apply");
+  await cluster.until(() => bravo.files.exists(key));
+  expect(await bravo.must("leave")).toContain(`left ${key} as`);
+});
+
 it("finishes a run that was killed, and ends the cluster only with --force", async () => {
   const { cluster, alpha, bravo, servedBy } = await withSites(2);
   void alpha.systole("leave");

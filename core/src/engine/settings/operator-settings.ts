@@ -52,7 +52,6 @@ export interface RecordRequestsInit {
 
 export class RecordRequests {
   private readonly requests: PendingRequests<Wanted>;
-  private nextFailureAtMs = Infinity;
 
   constructor(private readonly init: RecordRequestsInit) {
     this.requests = new PendingRequests(init.emit);
@@ -77,7 +76,6 @@ export class RecordRequests {
 
   /** `view` returns the state of the cluster as this node sees it, and is called only when needed. */
   advance(reached: Reached, view: () => PolicyView, nowMs: number): void {
-    this.nextFailureAtMs = Infinity;
     this.requests.advance((wanted, isLate) => this.judge(wanted, reached, view, isLate, nowMs), nowMs);
   }
 
@@ -86,7 +84,8 @@ export class RecordRequests {
   }
 
   deadline(): number {
-    return Math.min(this.requests.deadline(), this.nextFailureAtMs);
+    const failuresMs = this.requests.items().map(({ failsAtMs = Infinity }) => failsAtMs);
+    return Math.min(this.requests.deadline(), ...failuresMs);
   }
 
   private judge(
@@ -113,11 +112,7 @@ export class RecordRequests {
       return { ok: true, reason, changed: wanted.changed };
     }
     wanted.failsAtMs = outcome && (wanted.failsAtMs ?? nowMs + FAILED_AFTER_MS);
-    const { failsAtMs = Infinity } = wanted;
-    if (nowMs < failsAtMs && !isLate) {
-      this.nextFailureAtMs = Math.min(this.nextFailureAtMs, failsAtMs);
-      return undefined;
-    }
+    if (nowMs < (wanted.failsAtMs ?? Infinity) && !isLate) return undefined;
     const why = outcome?.reason ?? seen?.why ?? "not every group is where it should be";
     const inTime = outcome === undefined ? " in time" : "";
     const reason = `it is recorded, and was not carried out${inTime}: ${why}; it is carried out as soon as possible${howToRevoke(change)}`;

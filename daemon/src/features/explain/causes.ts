@@ -130,9 +130,9 @@ function isInReach(effect: Placed, cause: Placed): boolean {
   if (node === cause.entry.node) return true;
   const { group, owner } = cause.entry.fields;
   const isSoon = effect.wallMs - cause.wallMs <= SOON_MS;
-  if (name === "group.claimed" && cause.entry.name === "replica.ended")
-    return [fields["about"]].flat().includes(cause.entry.node);
-  const isPromotion = group === `${String(fields["copyOf"])}!promoted`;
+  const answersFailure = name === "group.claimed" && fields["cause"] === "failed";
+  if (isSoon && answersFailure && [fields["about"]].flat().includes(cause.entry.node)) return true;
+  const isPromotion = String(group).startsWith(`${String(fields["copyOf"])}!promoted`);
   if (isSoon && isPromotion && (name === "resource.demoted" || name === "group.seen")) return true;
   const follows = isSoon && group !== undefined && group === fields["group"];
   if (cause.entry.name !== "group.claimed")

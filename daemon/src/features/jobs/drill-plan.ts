@@ -1,11 +1,12 @@
 // Turns an operator's request into the order of a drill, and refuses faults that could damage data or switch a machine off by surprise.
 import { isIPv6 } from "node:net";
-import { type ClusterModel, namesOfMembers } from "@systole/core";
+import type { ClusterModel } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import type { GroupMember, GroupSpec } from "@systole/core/ports";
 import * as v from "valibot";
 import { refusal } from "../../kit/exit-codes.js";
 import { SERVICE_AGENTS } from "../../node/config/known-services.js";
+import { majoritySettings } from "../../node/config/majority.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { replicationBehind, replicationOf } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
@@ -170,15 +171,11 @@ function dangersOfFence(target: Target, model: ClusterModel): readonly Obstacle[
   return [fenced, { name: "peers-fenced", text }];
 }
 
-/** Whether no node has the quorum by itself. */
-function isMinority(model: ClusterModel): boolean {
-  const { providers, plugins, isolation } = model;
+/** Whether a node that is cut off has no quorum. An arbiter or witness may still vote for it. */
+function isMinority({ nodes, arbiter, providers, plugins, isolation }: ClusterModel): boolean {
   if (providers.quorums?.join() !== "majority" || isolation === "hold") return false;
-  const settings = Object.keys(plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with ?? {});
-  return (
-    namesOfMembers(model).length > 2 &&
-    !settings.some((key) => key === "weights" || key === "lastManStanding")
-  );
+  const { weights, lastManStanding } = majoritySettings(plugins);
+  return nodes.length > (arbiter === undefined ? 2 : 3) && weights === undefined && lastManStanding !== true;
 }
 
 function dangersOf(target: Target, model: ClusterModel, status: StatusDocument): readonly Obstacle[] {

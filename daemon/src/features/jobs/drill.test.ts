@@ -107,13 +107,14 @@ describe("the plan of a drill", () => {
       { key: "dns", owner: "bravo", state: "started", resources: [{ name: "dnsmasq", agent: "systemd" }] },
     ];
     const cut =
-      (nodes: string[], settings = {}) =>
+      (nodes: string[], settings = {}, arbiter?: object) =>
       () =>
         plan(
           { fault: "cut-link", name: "db" },
           {
             running,
             nodes,
+            arbiter,
             providers: { quorums: ["majority"] },
             plugins: [{ use: "quorum-majority", with: settings }],
           },
@@ -121,6 +122,11 @@ describe("the plan of a drill", () => {
     expect(cut(["alpha", "bravo", "charlie"])).not.toThrow();
     expect(cut(["alpha", "bravo", "charlie"], { weights: { alpha: 3 } })).toThrow("[runs-twice]");
     expect(cut(["alpha", "bravo"])).toThrow("[runs-twice]");
+    for (const nodes of [
+      ["alpha", "bravo"],
+      ["alpha", "bravo", "charlie"],
+    ])
+      expect(cut(nodes, {}, { name: "judge" })).toThrow("[runs-twice]");
   });
 
   const ARMED = { state: "armed", timeoutMs: 5000, waitMs: 12_500 };

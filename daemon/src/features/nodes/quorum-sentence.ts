@@ -1,11 +1,6 @@
 // Says what a cluster with this number of nodes survives, and what it cannot promise.
 import { type ClusterModel, namesOfMembers } from "@systole/core";
-
-interface MajoritySettings {
-  readonly weights?: Readonly<Record<string, number>>;
-  readonly twoNodes?: unknown;
-  readonly tieBreaker?: unknown;
-}
+import { majoritySettings } from "../../node/config/majority.js";
 
 const THIRD_VOTE = "a third node prevents that, and so does a witness (`systole witness add`)";
 
@@ -35,11 +30,7 @@ export function failoverSentence(model: ClusterModel, hasConsensus: boolean): st
 export function quorumSentence(model: ClusterModel): string {
   const { nodes, arbiter, providers, plugins } = model;
   const { quorums = [], fenceDevices = [] } = providers;
-  const {
-    twoNodes,
-    tieBreaker,
-    weights = {},
-  } = (plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with ?? {}) as MajoritySettings;
+  const { twoNodes, tieBreaker, weights = {} } = majoritySettings(plugins);
   const count = namesOfMembers(model).length;
   const hasDevice = typeof tieBreaker === "object" && !Array.isArray(tieBreaker);
   const isDecided = quorums.some((name) => !/^(majority|ping|mqtt:.*)$/.test(name));

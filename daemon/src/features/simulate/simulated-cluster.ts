@@ -10,13 +10,8 @@ import {
   type Stage,
   type Surroundings,
 } from "@systole/sim";
-import {
-  decidingQuorums,
-  MAJORITY,
-  majoritySettings,
-  simulatedQuorums,
-  WITNESS,
-} from "./simulated-quorums.js";
+import { majoritySettings } from "../../node/config/majority.js";
+import { decidingQuorums, MAJORITY, simulatedQuorums, WITNESS } from "./simulated-quorums.js";
 
 export interface ConfiguredNode {
   readonly model: ClusterModel;
@@ -184,7 +179,7 @@ function assumptionsOf(
     ...(watchdog === undefined
       ? []
       : [`each node has a watchdog of ${watchdog.timeoutMs / 1000} s, and stays off after a reset`]),
-    ...(majoritySettings(model).waitForAll || majoritySettings(model).lastManStanding
+    ...(majoritySettings(model.plugins).waitForAll || majoritySettings(model.plugins).lastManStanding
       ? ["the majority counts all nodes: waitForAll and lastManStanding are not simulated"]
       : []),
     ...(others.length > 0 ? [`${others.join(", ")}: grants every node that reaches it`] : []),

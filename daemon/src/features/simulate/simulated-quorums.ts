@@ -1,35 +1,20 @@
 // The quorums of a configuration in a simulation. Votes are counted by the plugin's own code.
 import type { ClusterModel } from "@systole/core";
 import type { QuorumAnswer } from "@systole/core/ports";
-import { countVotes, votesOf, type TieBreaker } from "@systole/quorum-majority/votes";
+import { countVotes, votesOf } from "@systole/quorum-majority/votes";
 import { reachedOf, type SimulatedCluster, type SimulatedQuorum } from "@systole/sim";
+import { type MajoritySettings, majoritySettings, type OtherQuorum } from "../../node/config/majority.js";
 
 export const MAJORITY = "majority";
 export const WITNESS = "witness";
 const ANSWER_MS = 1;
-
-interface OtherQuorum {
-  readonly quorum: string;
-}
-
-interface MajoritySettings {
-  readonly weights?: Readonly<Record<string, number>>;
-  readonly tieBreaker?: TieBreaker | OtherQuorum;
-  readonly twoNodes?: "serve" | OtherQuorum;
-  readonly waitForAll?: boolean;
-  readonly lastManStanding?: boolean;
-}
-
-export function majoritySettings({ plugins }: ClusterModel): MajoritySettings {
-  return plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with ?? {};
-}
 
 const nameIn = (setting: unknown): string | undefined =>
   (setting as Partial<OtherQuorum> | undefined)?.quorum;
 
 /** The quorums that decide, also those that the majority asks, or that stand in for it. */
 export function decidingQuorums(model: ClusterModel): readonly string[] {
-  const { tieBreaker, twoNodes } = majoritySettings(model);
+  const { tieBreaker, twoNodes } = majoritySettings(model.plugins);
   const inMajority =
     model.nodes.length === 2 && model.arbiter === undefined && twoNodes !== undefined
       ? [nameIn(twoNodes)]
@@ -47,7 +32,7 @@ export function simulatedQuorums(
   const other = (name: string): SimulatedQuorum => (name === WITNESS && witness) || reachedOf(cluster, name);
   return (model.providers.quorums ?? []).map((name) => [
     name,
-    name === MAJORITY ? majorityOf(majoritySettings(model), cluster, other) : other(name),
+    name === MAJORITY ? majorityOf(majoritySettings(model.plugins), cluster, other) : other(name),
   ]);
 }
 

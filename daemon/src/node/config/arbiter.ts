@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import type { ArbiterModel } from "@systole/core";
 import type { MembershipTimings } from "@systole/core/ports";
 import type { ClusterSettings } from "./cluster-settings.js";
+import { majoritySettings } from "./majority.js";
 import type { Problems } from "./problem.js";
 import type { ArbiterYaml } from "./systole-yaml/arbiter-schema.js";
 import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
@@ -52,10 +53,7 @@ export function checkArbiter(
   } = settings;
   if (arbiter === undefined) return;
   const { keepaliveMs = 0, deadMs = Infinity } = timings ?? {};
-  const majority = Object(plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with) as Record<
-    string,
-    unknown
-  >;
+  const { waitForAll, lastManStanding } = majoritySettings(plugins);
   const needs: readonly (readonly [boolean, string])[] = [
     [!Object.keys(nodes).some((name) => name.toLowerCase() === arbiter.name), "a name that no node has"],
     [
@@ -65,7 +63,7 @@ export function checkArbiter(
     [security?.mode === "enforce", "sealed frames; run `systole keys seal`"],
     [quorum.includes("majority"), "the quorum `majority`; `systole invite` adds it"],
     [
-      majority["waitForAll"] !== true && majority["lastManStanding"] !== true,
+      waitForAll !== true && lastManStanding !== true,
       "a majority without `waitForAll` and `lastManStanding`",
     ],
     [membership === "heartbeat", "heartbeat's membership; delete `membership`"],

@@ -12,6 +12,7 @@ import {
 } from "./cluster-settings.js";
 import { hasFencing, ownFenceDevices, stonithPlugin } from "./fencing-config.js";
 import { ALWAYS_BUILT_IN, SERVICE_AGENTS } from "./known-services.js";
+import { countsVotes } from "./majority.js";
 import { originOf } from "./plugin-entry.js";
 import type { ResourceLookup } from "./resolve-resource.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
@@ -263,10 +264,6 @@ function withWeights(entry: PluginEntry, { nodes = {} }: SystoleYaml): PluginEnt
   if (!countsVotes(entry) || weights.length === 0) return entry;
   const given = typeof entry.with === "object" ? entry.with : {};
   return { ...entry, with: { weights: Object.fromEntries(weights), ...given } };
-}
-
-export function countsVotes({ use }: PluginEntry): boolean {
-  return use.replace(/^@systole\//, "") === "quorum-majority";
 }
 
 function pluginUse({ use, digest, with: config }: PluginEntry, directory: string): PluginUse {

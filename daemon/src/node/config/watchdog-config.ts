@@ -1,6 +1,6 @@
 // Refuses clusters in which fencing by watchdog would let two nodes write.
 import { isRecord } from "@systole/core/ports";
-import { countsVotes } from "./model-plugins.js";
+import { countsVotes } from "./majority.js";
 import type { Problems } from "./problem.js";
 import { writtenIsolation } from "./systole-yaml/isolation.js";
 import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";

@@ -1,7 +1,7 @@
 // Checks whether systole.yaml fits the rest of the configuration: the groups, the ping nodes, and ha.cf where that is there too. Pure.
 import { didYouMean } from "@systole/sdk";
 import type { ClusterSettings, WrittenGroup } from "../cluster-settings.js";
-import { countsVotes } from "../model-plugins.js";
+import { countsVotes } from "../majority.js";
 import type { Position, Problems } from "../problem.js";
 import { formatMs } from "../timings.js";
 import { checkIsolation } from "./isolation.js";

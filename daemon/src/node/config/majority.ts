@@ -1,0 +1,28 @@
+// The entry of the plugin quorum-majority in a configuration.
+import type { TieBreaker } from "@systole/quorum-majority/votes";
+
+interface PluginEntry {
+  readonly use: string;
+  readonly with?: unknown;
+}
+
+export interface OtherQuorum {
+  readonly quorum: string;
+}
+
+/** As they are written. The plugin checks them when it is loaded. */
+export interface MajoritySettings {
+  readonly weights?: Readonly<Record<string, number>>;
+  readonly tieBreaker?: TieBreaker | OtherQuorum;
+  readonly twoNodes?: "serve" | OtherQuorum;
+  readonly waitForAll?: boolean;
+  readonly lastManStanding?: boolean;
+}
+
+export function countsVotes({ use }: PluginEntry): boolean {
+  return use.replace(/^@systole\//, "") === "quorum-majority";
+}
+
+export function majoritySettings(plugins: readonly PluginEntry[]): MajoritySettings {
+  return plugins.find(countsVotes)?.with ?? {};
+}
