@@ -5,7 +5,7 @@ import { errorText } from "@systole/core/errors";
 import { loggerOf } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { failure } from "../../node/control/call-answers.js";
-import { machine } from "../../testkit/real-machine.js";
+import { machine as real } from "../../testkit/real-machine.js";
 import { loadedFrom, makeWholeDirectory, SEED_SYSTOLE_YAML } from "../../testkit/seed-files.js";
 import { shownOf } from "./certificates.js";
 import { checkList, inDirectory, MAX_FILE_BYTES, TEMPORARY, type Entry } from "./file-list.js";
@@ -14,6 +14,11 @@ import { GroupSync } from "./group-sync.js";
 import type { Service } from "./service-test.js";
 import { MAX_KEPT, VersionStore, type Kept } from "./version-store.js";
 
+/** Without the log of dpkg, because a file that changes during an installation is held back. */
+const machine: typeof real = {
+  ...real,
+  files: { ...real.files, text: async (path) => (path.includes("dpkg.log") ? "" : real.files.text(path)) },
+};
 const { signal } = new AbortController();
 let root: string;
 let service: Service;
