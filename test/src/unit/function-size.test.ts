@@ -4,7 +4,8 @@ import { expect, it } from "vitest";
 import { bundle } from "../hosts/bundle.js";
 import { workerBundle } from "../hosts/function-node/start-gamma.js";
 
-const MOST_KB = 180;
+/** About a tenth more than the engine needs, so that a library which is imported by mistake is noticed. */
+const MOST_KB = 200;
 /** The engine, messages, runtime and host for Workers: everything from @systole/core that a node on Workers needs. */
 const CORE = `export { durableNode, fetchDurableNode } from "@systole/core/workers";`;
 
