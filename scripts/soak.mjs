@@ -66,7 +66,7 @@ const SEARCHES = [
   tests("properties", "unit", containing(/from "fast-check"/), 40),
   tests("bucket-lease", "unit", named("bucket-lease."), 20, 500),
   tests("simulated", "simulated", takesSeeds, 60, 4),
-  tests("long", "long", takesSeeds, 120, 2),
+  tests("long", "long", takesSeeds, 720),
   tests("planned-changes", "lab", named("lab/drawn-changes."), 30),
   tests("chaos", "lab", named("lab/chaos."), 180),
   tests("chaos-status", "lab", named("lab/chaos-status."), 180, 2),

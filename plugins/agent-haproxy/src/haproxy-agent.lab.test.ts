@@ -1,7 +1,7 @@
 // Runs the agent with the real HAProxy on the loopback interface: the contract, reloads by an operator, faults, and a drain under load.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { Agent, createServer, get, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -54,8 +54,8 @@ function page(path = "/", kept: Agent | false = false): Promise<string> {
   });
 }
 
-const newAgent = () =>
-  new HaproxyAgent(new NodeProcesses(), log, new NodeClock(), join(directory, "default"));
+const newAgent = (clock = new NodeClock()) =>
+  new HaproxyAgent(new NodeProcesses(), log, clock, join(directory, "default"));
 const processes = () => everyProcess((args) => args[0] === BINARY && args.includes(config));
 /** HAProxy empties the file at each reload, and writes the number later. */
 const pid = (): Promise<number> =>
@@ -141,6 +141,20 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
     await agent.stop(resource, signal);
     expect(await processes()).toEqual([]);
     expect((await readdir(directory)).filter((name) => name.startsWith("pid"))).toEqual([]);
+  });
+
+  test("has not failed while each look finds another state", async () => {
+    await agent.start(resource, signal);
+    const [master, clock] = [await pid(), new NodeClock()];
+    process.kill(master, "SIGSTOP");
+    await expect.poll(async () => (await processes()).some(({ frozen }) => frozen)).toBe(true);
+    let looks = 0;
+    vi.spyOn(clock, "wakeAt").mockImplementation((atMs, wake) => {
+      writeFileSync(pidFile, (looks += 1) % 2 === 0 ? `${master}` : "");
+      if (looks === 6) process.kill(master, "SIGCONT");
+      return NodeClock.prototype.wakeAt.call(clock, atMs, wake);
+    });
+    expect(await newAgent(clock).status(resource, signal)).toEqual(RUNNING);
   });
 
   test("has failed when it is frozen, and a start replaces it", async () => {

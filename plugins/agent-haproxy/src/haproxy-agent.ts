@@ -24,9 +24,11 @@ import { DEFAULTS_FILE, type Proxy, proxyOf } from "./proxy.js";
 import { pidsOf, type Running, survey, type Survey } from "./survey.js";
 import { reportTo } from "./events.js";
 
-/** During a reload the process table shows no working HAProxy for a moment. It is read this often, with this pause, before that counts. */
+/** During a reload the process table shows no working HAProxy for a moment. It must be the same this often, with this pause, before that counts. */
 const LOOKS = 4;
 const LOOK_EVERY_MS = 100;
+/** If it keeps changing, as in a series of reloads. */
+const MOST_LOOKS = 20;
 /** An HAProxy that goes on serving is renewed only if a drain lasts this long, because a renewal resets its counters and the states of its servers. */
 const LONG_DRAIN_MS = 3000;
 const ASK_UNIT_MS = 2000;
@@ -133,17 +135,18 @@ export class HaproxyAgent extends ProxyAgent<Proxy, Survey> {
   }
 
   async #settled(proxy: Proxy, signal: AbortSignal): Promise<Survey> {
-    for (let looks = 1, before = ""; ; looks += 1) {
+    for (let looks = 1, alike = 0, before = ""; ; looks += 1) {
       // A reload keeps the main process, or ends it only when its successor listens.
       const main = this.#mains.get(proxy.pidFile);
       const hasEnded = main !== undefined && !isAlive(main);
       const found = await survey(proxy);
       const isUnknown = found.state === "stopped" && (await readNote(proxy.notePath)) === "";
-      if (found.state === "running" || isUnknown || looks === LOOKS) return found;
+      if (found.state === "running" || isUnknown || looks === MOST_LOOKS) return found;
       // A survey takes time, in which the successor may have been replaced in turn. Two that find the same processes, which may be none, have missed
       // nothing if no successor has written the pid file between them.
       const seen = `${pidsOf(found.processes)};${await readNote(proxy.pidFile)}`;
-      if (hasEnded && seen === before) return found;
+      alike = seen === before ? alike + 1 : 1;
+      if (alike >= (hasEnded ? 2 : LOOKS)) return found;
       before = seen;
       if (!hasEnded) await pause(this.clock, LOOK_EVERY_MS, signal);
     }
