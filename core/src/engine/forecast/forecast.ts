@@ -82,13 +82,13 @@ export class Forecaster {
     );
   }
 
-  /** Plain data. While it stays the same, so does the forecast for the loss of each of `names`. */
+  /** Plain data, and quick to make. While it stays the same, so does the forecast for the loss of each of `names`. */
   basis(): unknown {
     const { quorum, rules, record, placer } = this.picture;
-    const losses = this.names.map((name) => [{ how: "lost", name } as const]);
-    const copies = losses.map((loss) => this.copiesAfter(loss, undefined));
+    const copies = this.names.map((name) => this.copiesAfter([{ how: "lost", name }], undefined));
     return [
-      losses.map((loss) => [loss, prospectsOf(quorum, this.standpoints, loss)]),
+      quorum,
+      this.standpoints.map(inFixedOrder),
       rules,
       record.modes,
       record.wishes,
@@ -207,6 +207,13 @@ export class Forecaster {
       });
     });
   }
+}
+
+/** The same for the standpoint that a peer is taken to have, and for one that it has told. */
+function inFixedOrder(standpoint: Standpoint): unknown {
+  return Object.entries({ ...standpoint, present: standpoint.present.toSorted() })
+    .filter(([, value]) => value !== undefined)
+    .toSorted(([one], [other]) => (one < other ? -1 : 1));
 }
 
 function serves({ state, promotable, role, owner, copyOf, obstacles = [] }: GroupView): boolean {

@@ -135,11 +135,12 @@ function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
   const { isolation } = side;
   const [gone, deleted] = [goneAfter(losses), namesOf(losses, "deleted")];
   const members = side.members.filter((name) => !deleted.includes(name));
-  const left = members.filter((name) => side.present.includes(name) && !gone.includes(name));
+  const present = new Set(side.present);
+  const left = members.filter((name) => present.has(name) && !gone.includes(name));
   const { verdict, why, isLease = false } = answerTo(left, members, gone, side);
   const givesWay = verdict === "unreachable" && isolation === "release";
   const gaveWay = [...side.gaveWay, ...(givesWay ? namesOf(losses, "stopped") : [])];
-  const counted = members.filter((name) => left.includes(name) || !gaveWay.includes(name));
+  const counted = members.filter((name) => !gaveWay.includes(name) || left.includes(name));
   const sight = sightOf(counted.length - 1, left.length - 1, gaveWay.length > 0);
   const quorum = side.votings.length > 0 ? verdict : verdictOfPings(side.pinged, sight);
   const lapses = side.leaseNeedsQuorum && left.length < counted.length && quorum !== "granted";
