@@ -58,6 +58,8 @@ export class Prober {
   private lastNumber = 0;
   private nextAtMs = Number.NEGATIVE_INFINITY;
   private hasFailed = false;
+  /** The number of suspected nodes at the last step, if they were many. */
+  private suspected = 0;
 
   constructor(private readonly parts: ProberInit) {}
 
@@ -67,8 +69,16 @@ export class Prober {
   }
 
   advance(nowMs: number, isJoining: boolean): void {
+    const {
+      timings: { keepaliveMs },
+      contacts,
+      members,
+    } = this.parts;
+    // In a partition, the probes of this node may by chance all go to its own side. Those of a whole side hardly do.
+    const suspected = this.manyAreSuspected() ? members.suspects.size : 0;
+    if (suspected > this.suspected) contacts.doubt(suspected, nowMs - keepaliveMs, nowMs);
+    this.suspected = suspected;
     if (nowMs >= this.nextAtMs) {
-      const { keepaliveMs } = this.parts.timings;
       this.nextAtMs = Math.max(this.nextAtMs + keepaliveMs, nowMs + keepaliveMs / 2);
       this.startProbes(nowMs, isJoining);
     }
@@ -119,10 +129,12 @@ export class Prober {
   }
 
   private startProbes(nowMs: number, isJoining: boolean): void {
-    const { members, outbox, random, sum } = this.parts;
+    const { members, outbox, random, health, sum } = this.parts;
     // The probes are also the pulse that keeps this node's addresses, so the only node of a cluster sends one to itself.
     if (members.peers.length === 0) return outbox.send(members.own.name, { kind: "ping" });
-    const count = isJoining || this.failuresAreLikely() ? Math.min(EXTRA_PROBES, members.peers.length) : 1;
+    // A probe whose answer is late costs eight times the frames, so more of them would keep an overload from ending.
+    const hurries = (isJoining || this.failuresAreLikely()) && !health.isCongested(nowMs);
+    const count = hurries ? Math.min(EXTRA_PROBES, members.peers.length) : 1;
     for (let sent = 0; sent < count; sent += 1) {
       const target = this.nextTarget(isJoining);
       if (target === undefined) break;
@@ -136,9 +148,12 @@ export class Prober {
   }
 
   private failuresAreLikely(): boolean {
-    const { members, contacts } = this.parts;
-    const usual = USUAL.suspicions + members.peers.length / USUAL.nodes;
-    return this.hasFailed || contacts.isDoubtful() || members.suspects.size >= usual;
+    return this.hasFailed || this.parts.contacts.isDoubtful() || this.manyAreSuspected();
+  }
+
+  private manyAreSuspected(): boolean {
+    const { suspects, peers } = this.parts.members;
+    return suspects.size >= USUAL.suspicions + peers.length / USUAL.nodes;
   }
 
   private nextTarget(isJoining: boolean): Member | undefined {
@@ -219,7 +234,7 @@ export class Prober {
       if (this.probes.get(number ?? 0)?.target.name === from) return this.probeSucceeded(number, nowMs);
       const sentMs = this.failedAtMs.get(number ?? 0);
       if (sentMs === undefined) return;
-      this.parts.health.answered(nowMs - sentMs);
+      this.parts.health.answered(sentMs, nowMs);
       members.find(from)?.suspicion?.answered(sentMs);
       return;
     }
@@ -232,7 +247,7 @@ export class Prober {
     if (probe === undefined) return;
     this.probes.delete(number ?? 0);
     this.parts.health.better();
-    this.parts.health.answered(nowMs - probe.sentMs);
+    this.parts.health.answered(probe.sentMs, nowMs);
     this.hasFailed = false;
     probe.target.reportedDead = false;
     probe.target.suspicion?.answered(probe.sentMs);
@@ -264,13 +279,15 @@ const FAILURES = 3;
 
 /**
  * Stores when each node was last heard. A node that no peer suspects counts as heard while this node receives from any node, because peers would
- * report a suspicion. After too many failed probes this node doubts its own network. Then only nodes that answer it directly count as heard.
+ * report a suspicion. After too many failed probes or suspicions this node doubts its own network. Then only nodes that answer it directly count as heard.
  */
 export class Contacts {
   /** When the last frame from any node arrived. */
   private contactMs: number | undefined;
   private outcomes: readonly Outcome[] = [];
   private doubtSinceMs: number | undefined;
+  /** For each uncertain node: when the first doubt began since it was heard. A further doubt is no sign of its life. */
+  private readonly doubtedSinceMs = new Map<Member, number>();
   private probeAtMs = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -282,6 +299,7 @@ export class Contacts {
 
   heard(member: Member, nowMs: number): void {
     member.heardAtMs = nowMs;
+    this.doubtedSinceMs.delete(member);
     this.contactMs = nowMs;
   }
 
@@ -289,7 +307,9 @@ export class Contacts {
     if (!member.isLive()) return member.aliveUntilMs;
     const { contactMs } = this;
     if (contactMs === undefined) return undefined;
-    const lastMs = this.isUncertain(member) ? (this.doubtSinceMs ?? contactMs) : contactMs;
+    const lastMs = this.isUncertain(member)
+      ? (this.doubtedSinceMs.get(member) ?? this.doubtSinceMs ?? contactMs)
+      : contactMs;
     // The policy expects that a node which is declared dead was silent for `deadMs`.
     return Math.min(lastMs, this.deathAtMs(member) - this.timings.deadMs);
   }
@@ -299,13 +319,20 @@ export class Contacts {
     const outcomes = answers.map((answered) => ({ answered, sentMs }));
     this.outcomes = [...this.outcomes, ...outcomes].slice(-WINDOW);
     const failed = this.outcomes.filter((outcome) => !outcome.answered);
-    // A new doubt begins only after the last one had time to be resolved.
-    const isRecent = this.doubtSinceMs !== undefined && nowMs < this.doubtSinceMs + this.timings.deadMs / 2;
-    if (failed.length < FAILURES || isRecent) return;
+    if (failed.length >= FAILURES)
+      this.doubt(failed.length, Math.min(...failed.map((outcome) => outcome.sentMs)), nowMs);
+  }
+
+  /** Begins a doubt, unless the last one has had no time to be resolved. */
+  doubt(unanswered: number, sinceMs: number, nowMs: number): void {
+    if (this.doubtSinceMs !== undefined && nowMs < this.doubtSinceMs + this.timings.deadMs / 2) return;
     this.outcomes = [];
-    this.doubtSinceMs = Math.min(...failed.map((outcome) => outcome.sentMs));
+    this.doubtSinceMs = Math.max(sinceMs, this.doubtSinceMs ?? sinceMs);
+    for (const member of this.members.peers)
+      if (this.isUncertain(member) && !this.doubtedSinceMs.has(member))
+        this.doubtedSinceMs.set(member, sinceMs);
     this.probeAtMs = nowMs;
-    this.outbox.event("self.doubts", { unanswered: failed.length });
+    this.outbox.event("self.doubts", { unanswered });
   }
 
   /** Whether the node has not been heard since this node began to doubt its own network. */
@@ -325,6 +352,7 @@ export class Contacts {
     const uncertain = this.members.peers.filter((member) => this.isUncertain(member));
     if (uncertain.length === 0) {
       this.doubtSinceMs = undefined;
+      this.doubtedSinceMs.clear();
       this.probeAtMs = Number.POSITIVE_INFINITY;
       return;
     }
@@ -337,6 +365,7 @@ export class Contacts {
   postpone(lateMs: number): void {
     if (this.contactMs !== undefined) this.contactMs += lateMs;
     if (this.doubtSinceMs !== undefined) this.doubtSinceMs += lateMs;
+    for (const [member, sinceMs] of this.doubtedSinceMs) this.doubtedSinceMs.set(member, sinceMs + lateMs);
   }
 
   deadline(): number {

@@ -13,6 +13,7 @@ export class Health {
   private points = 0;
   /** The longest recent answer time. */
   private answerMs = 0;
+  private slowAnswerAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly keepaliveMs: number,
@@ -28,8 +29,14 @@ export class Health {
   }
 
   /** Records how long an answer took, even if it came too late. */
-  answered(afterMs: number): void {
-    this.answerMs = Math.max(DECAY * this.answerMs, afterMs);
+  answered(sentMs: number, nowMs: number): void {
+    this.answerMs = Math.max(DECAY * this.answerMs, nowMs - sentMs);
+    if (nowMs - sentMs > this.keepaliveMs) this.slowAnswerAtMs = nowMs;
+  }
+
+  /** Answers do arrive, but slowly, so frames wait somewhere. Silence is no sign of that. */
+  isCongested(nowMs: number): boolean {
+    return nowMs < this.slowAnswerAtMs + this.deadMs / 2;
   }
 
   /** How long to wait for an answer. Limited by `deadMs`, so that a death is noticed in time. */
@@ -40,6 +47,8 @@ export class Health {
 
   /** Factor for the time that a suspected node has to contradict, from 1 to 2. It is limited so that a takeover is not delayed for long. */
   get caution(): number {
-    return 1 + this.points / LIMITS.health;
+    // With slow answers, a node that is cut off needs longer to find that out.
+    const slowness = Math.min(1, (3 * this.answerMs) / this.deadMs);
+    return 1 + Math.max(this.points / LIMITS.health, slowness);
   }
 }

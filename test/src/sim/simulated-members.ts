@@ -39,6 +39,8 @@ interface Node {
   /** The node stands still until this time; frames that arrive meanwhile wait. */
   stillUntilMs: number;
   wakesAtMs: number;
+  /** When it has handled the frames that are on their way. */
+  busyUntilMs?: number;
 }
 
 interface Happening extends Moment {
@@ -50,6 +52,7 @@ interface Happening extends Moment {
 }
 
 const LINK = "eth0";
+const BUFFERED = 200;
 const EPOCH_MS = 1_700_000_000_000;
 /** At the same time, frames are delivered before timers run. */
 const TIMERS_LAST = 1e12;
@@ -62,6 +65,8 @@ export class SimulatedMembers {
   loss = 0;
   /** The shortest and the longest delivery time of a frame. */
   travelMs: readonly [number, number] = [0.2, 1];
+  /** The time that a node needs for each frame. At most `BUFFERED` wait for it. */
+  workMs = 0;
   /** True when frames get from one node to another. */
   reaches: (from: string, to: string) => boolean = () => true;
   /** `weighs`: counts bytes, which takes time. `remembers`: keeps outputs, which takes memory. Large simulations turn them off. */
@@ -195,7 +200,10 @@ export class SimulatedMembers {
       const node = this.nodes.get(name);
       if (node?.machine === undefined || !this.reaches(from, name) || this.random() < this.loss) continue;
       const [least, most] = this.travelMs;
-      const atMs = this.nowMs + least + (most - least) * this.random();
+      const waitMs = Math.max(0, (node.busyUntilMs ?? 0) - this.nowMs);
+      if (waitMs > BUFFERED * this.workMs) continue;
+      node.busyUntilMs = this.nowMs + waitMs + this.workMs;
+      const atMs = node.busyUntilMs + least + (most - least) * this.random();
       this.order += 1;
       this.timeline.add({ atMs, order: this.order, node, generation: node.generation, input });
     }

@@ -2,6 +2,7 @@
 import type { MembershipTimings } from "@systole/core/ports";
 import { swim } from "@systole/membership-swim";
 import { describe, expect, it } from "vitest";
+import { firstSeeds, seeds } from "../seeds.js";
 import { SimulatedMembers } from "./simulated-members.js";
 
 const TIMINGS: MembershipTimings = {
@@ -45,6 +46,20 @@ function believed(field: SimulatedMembers): readonly number[] {
 function deaths(field: SimulatedMembers): readonly string[] {
   return [...new Set(field.changes.filter(({ to }) => to === "dead").map(({ node }) => node))].toSorted();
 }
+
+it.each([1, 2, 3])("slow nodes come to rest after a time of late frames (seed %i)", (seed) => {
+  const field = settled(20, seed);
+  field.workMs = TIMINGS.keepaliveMs / 40;
+  field.travelMs = [500, 1000];
+  field.run(3000);
+  field.travelMs = [0.2, 1];
+  field.run(10_000);
+  field.traffic();
+  field.run(10 * TIMINGS.keepaliveMs);
+  // At rest a node sends a probe and an answer in each keepalive.
+  expect(field.traffic().frames / 10 / 20).toBeLessThan(3);
+  expect(deaths(field)).toEqual([]);
+});
 
 describe("with a healthy network", () => {
   it.each([1, 2, 3])("no node is declared dead while a tenth of all frames is lost (seed %i)", (seed) => {
@@ -153,6 +168,37 @@ describe("a partition", () => {
     field.run(SETTLE_MS);
     expect(deaths(field)).toEqual([]);
     expect(believed(field)).toEqual(Array.from({ length: 24 }, () => 24));
+  });
+
+  describe.each(seeds(firstSeeds(4)))("into almost equal sides, with seed %i", (seed) => {
+    it.each([5, 11, 21].flatMap((nodes) => [1, 150, 400].map((travelMs) => ({ nodes, travelMs }))))(
+      "is noticed before the first death ($nodes nodes, frames take up to $travelMs ms)",
+      ({ nodes, travelMs }) => {
+        const field = settled(nodes, seed);
+        field.travelMs = [travelMs / 2, travelMs];
+        field.run(TIMINGS.deadMs);
+        const small = field.names().slice(0, Math.floor(nodes / 2));
+        field.reaches = (from, to) => small.includes(from) === small.includes(to);
+        // From then on a node does not count for a quorum.
+        const silentMs = (TIMINGS.deadMs + TIMINGS.keepaliveMs) / 2;
+        const hearsMajority = (name: string) =>
+          field
+            .machine(name)
+            .view()
+            .slice(1)
+            .filter(({ state, heardAtMs = 0 }) => state !== "dead" && heardAtMs > field.nowMs - silentMs)
+            .length >= small.length;
+        const givenUp = () =>
+          small.filter((name) =>
+            field.changes.some(({ node, to, by }) => node === name && to === "dead" && !small.includes(by)),
+          );
+        for (let step = 0; step < 200; step += 1) {
+          field.run(TIMINGS.deadMs / 40);
+          expect(givenUp().filter(hearsMajority)).toEqual([]);
+        }
+        expect(givenUp()).toEqual(small);
+      },
+    );
   });
 
   it.each([10, 11, 12, 13])(
