@@ -69,11 +69,8 @@ export class Prober {
   }
 
   advance(nowMs: number, isJoining: boolean): void {
-    const {
-      timings: { keepaliveMs },
-      contacts,
-      members,
-    } = this.parts;
+    const { timings, contacts, members } = this.parts;
+    const { keepaliveMs } = timings;
     // In a partition, the probes of this node may by chance all go to its own side. Those of a whole side hardly do.
     const suspected = this.manyAreSuspected() ? members.suspects.size : 0;
     if (suspected > this.suspected) contacts.doubt(suspected, nowMs - keepaliveMs, nowMs);
