@@ -23,6 +23,7 @@ export function countsVotes({ use }: PluginEntry): boolean {
   return use.replace(/^@systole\//, "") === "quorum-majority";
 }
 
+/** Also those of an operator's copy of the plugin, such as `./quorum-majority`. */
 export function majoritySettings(plugins: readonly PluginEntry[]): MajoritySettings {
-  return plugins.find(countsVotes)?.with ?? {};
+  return plugins.find(({ use }) => use.endsWith("quorum-majority"))?.with ?? {};
 }
