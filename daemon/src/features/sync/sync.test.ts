@@ -5,7 +5,7 @@ import { errorText } from "@systole/core/errors";
 import { loggerOf } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { failure } from "../../node/control/call-answers.js";
-import { machine as real } from "../../testkit/real-machine.js";
+import { machine } from "../../testkit/real-machine.js";
 import { loadedFrom, makeWholeDirectory, SEED_SYSTOLE_YAML } from "../../testkit/seed-files.js";
 import { shownOf } from "./certificates.js";
 import { checkList, inDirectory, MAX_FILE_BYTES, TEMPORARY, type Entry } from "./file-list.js";
@@ -13,13 +13,7 @@ import { GroupFiles } from "./group-files.js";
 import { GroupSync } from "./group-sync.js";
 import type { Service } from "./service-test.js";
 import { MAX_KEPT, VersionStore, type Kept } from "./version-store.js";
-import { installedAmong } from "./written-files.js";
 
-/** Without the log of dpkg, because a file that changes during an installation is held back. */
-const machine: typeof real = {
-  ...real,
-  files: { ...real.files, text: async (path) => (path.includes("dpkg.log") ? "" : real.files.text(path)) },
-};
 const { signal } = new AbortController();
 let root: string;
 let service: Service;
@@ -109,19 +103,6 @@ async function pair(keeping = "") {
   await watch("alpha");
   return { world, on, start, watch };
 }
-
-it.fails("blames no unrelated package for an edit (known fault: only the time of its installation counts)", async () => {
-  write("alpha", "page", "edited");
-  const page = at("alpha", "page");
-  const log =
-    "1971-01-01 00:00:00 install zsh:amd64 <none> 5.9\n2999-01-01 00:00:00 status installed zsh:amd64 5.9\n";
-  const files = {
-    ...real.files,
-    text: async (path: string) => (path.endsWith("dpkg.log") ? log : ""),
-    info: async () => Object.assign(await real.files.info(page), { mtimeMs: Infinity }),
-  };
-  expect(await installedAmong({ ...real, files }, [page])).toEqual([]);
-});
 
 describe("copies between two nodes", () => {
   it("follow deletions and changes of type, write through no link, and leave excluded files", async () => {
