@@ -53,11 +53,13 @@ const lives = (kind, last, each) =>
 /** Files that `npm test` leaves to `verify`, because each takes several seconds. */
 const SLOW_UNIT = `wrong/contracts record/random runner/placed-runner.random convert.property fuzz/properties
 tidy/regular-expressions unit/cluster-values unit/cloud-addresses unit/cloud-power unit/function-size unit/function-calls
-function/function-node src/function-agent web/enable linux/v8-settings status/replication replicas/consequences placement/properties`;
+function/function-node src/function-agent web/enable linux/v8-settings status/replication replicas/consequences placement/properties
+operate/cost web/web agents/agents apply/plugin-folders src/histories src/random-lives`;
 const SLOW_SIMULATED = `sim/watchdog sim/small-pulse sim/warm-standby sim/half-a-cable sim/rest life-as-transcript
 placed/notifications placed/attributes placed/maintenance placed/reconfigured placed/operators placed/groups
 placed/fence-race sim/planned-handovers sim/obstacles heartbeat-node/mixed agreement/rules simulate/simulate explain/explanation
-sim/home-record sim/fencing sim/interrupted-move replication/replication many/lives scenarios/transcripts`;
+sim/home-record sim/fencing sim/interrupted-move replication/replication many/lives scenarios/transcripts
+sim/found sim/planned-move sim/harmless placed/continued placed/without-quorum`;
 const anyOf = (names, suffix) => new RegExp(`/(${names.replaceAll(/\s+/g, "|")})${suffix}$`);
 
 const categoryOf = (file) => /^plugins\/(agent-nginx|agent|fence|net|transport)/.exec(file)?.[1] ?? "others";
@@ -88,7 +90,7 @@ export const SUITES = [
     files: /(?<!\.long)\.sim\.test\.ts$/,
     needs: [],
     // Two halves, because each process spends some seconds on optimizing the engine.
-    batch: (file) => (/^daemon\/|\/sim\/(found|many\/|span-)/.test(file) ? "lives" : "scenarios"),
+    batch: (file) => (/^daemon\/|\/sim\/(many\/|span-|placed\/|agreement\/)/.test(file) ? "lives" : "scenarios"),
     computes: true,
     inGate: true,
   },
