@@ -56,7 +56,7 @@ export const MEMBERSHIP_EVENTS = {
   "self.doubts": event(
     "info",
     { unanswered: "number" },
-    "gets no answer from {unanswered} nodes, so the fault is probably its own",
+    "gets no answer to {unanswered} questions, so the fault is probably its own",
   ),
   "message.foreign": event(
     "warn",

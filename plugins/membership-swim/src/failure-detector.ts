@@ -106,8 +106,11 @@ export class Prober {
         return outbox.send(from, { kind: "ack", sums: sum(), ...(number !== undefined && { number }) });
       case "ack":
         return this.ackReceived(from, number, nowMs);
-      case "reached":
+      case "reached": {
+        const target = this.probes.get(number ?? 0)?.target;
+        if (target !== undefined) members.heardOver(target, undefined, nowMs);
         return this.probeSucceeded(number, nowMs);
+      }
       case "not-reached": {
         const probe = this.probes.get(number ?? 0);
         if (probe !== undefined) probe.answers += 1;
@@ -283,7 +286,7 @@ export class Contacts {
   private contactMs: number | undefined;
   private outcomes: readonly Outcome[] = [];
   private doubtSinceMs: number | undefined;
-  /** For each uncertain node: when the first doubt began since it was heard. A further doubt is no sign of its life. */
+  /** For each uncertain node: when the first doubt began since it answered. A further doubt is no sign of its life. */
   private readonly doubtedSinceMs = new Map<Member, number>();
   private probeAtMs = Number.POSITIVE_INFINITY;
 
@@ -294,10 +297,12 @@ export class Contacts {
     private readonly deathAtMs: (member: Member) => number,
   ) {}
 
-  heard(member: Member, nowMs: number): void {
-    member.heardAtMs = nowMs;
-    this.doubtedSinceMs.delete(member);
+  heard(member: Member, { kind }: Content, nowMs: number): void {
     this.contactMs = nowMs;
+    // Other frames do not show that the sender hears this node.
+    if (kind !== "ack" && kind !== "reached" && kind !== "not-reached") return;
+    member.answeredAtMs = nowMs;
+    this.doubtedSinceMs.delete(member);
   }
 
   heardAtMs(member: Member): number | undefined {
@@ -332,11 +337,11 @@ export class Contacts {
     this.outbox.event("self.doubts", { unanswered });
   }
 
-  /** Whether the node has not been heard since this node began to doubt its own network. */
+  /** Whether the node has not answered since this node began to doubt its own network. */
   isUncertain(member: Member): boolean {
     const { doubtSinceMs } = this;
     if (doubtSinceMs === undefined || !member.isLive()) return false;
-    return (member.heardAtMs ?? Number.NEGATIVE_INFINITY) < doubtSinceMs;
+    return (member.answeredAtMs ?? Number.NEGATIVE_INFINITY) < doubtSinceMs;
   }
 
   isDoubtful(): boolean {

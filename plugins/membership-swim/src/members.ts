@@ -80,6 +80,11 @@ export class Members {
     this.emit({ kind: "link.changed", node: member.name, link, to });
   }
 
+  /** Counts a sign of life against the other links of that node. `link`: undefined if it came through a helper. */
+  heardOver(member: Member, link: string | undefined, nowMs: number): void {
+    for (const silent of member.links.compare(link, nowMs)) this.linkChanged(member, silent, "dead");
+  }
+
   /** Returns a random peer for which `fits` is true. May miss one if few peers fit. */
   pickOne(fits: (member: Member) => boolean): Member | undefined {
     for (let attempt = 0; attempt < PICK_ATTEMPTS; attempt += 1) {
@@ -128,8 +133,8 @@ export class Member {
   suspicion: Suspicion | undefined;
   /** Other nodes report this node as dead, and its own probe is still to come. */
   reportedDead = false;
-  /** When the last frame of this node arrived. */
-  heardAtMs: number | undefined;
+  /** When its last answer arrived. */
+  answeredAtMs: number | undefined;
   /** When the node last counted as heard before it died. */
   aliveUntilMs: number | undefined;
   /** Version of the fields that the node publishes, as far as this node has received them. */
@@ -219,7 +224,7 @@ class LinkWatch {
   }
 
   /** Records that a new frame arrived over `name`. Returns other links that are dead now, because they have carried nothing for `deadMs`. */
-  compare(name: string, nowMs: number): readonly string[] {
+  compare(name: string | undefined, nowMs: number): readonly string[] {
     const silent: string[] = [];
     for (const [other, link] of this.links) {
       if (other === name || link.state === "dead") continue;

@@ -249,9 +249,9 @@ class Swim implements MembershipMachine {
     if (frame.generation !== member.generation) return;
     if (member.links.heard(link, frame.sequence)) members.linkChanged(member, link, "up");
     if (!member.frames.take(frame.sequence)) return;
-    for (const silent of member.links.compare(link, nowMs)) members.linkChanged(member, silent, "dead");
+    members.heardOver(member, link, nowMs);
     if (!isForThisNode) return;
-    if (member.isLive()) this.contacts.heard(member, nowMs);
+    if (member.isLive()) this.contacts.heard(member, frame.content, nowMs);
     for (const rumour of rumours)
       if (rumour.name !== member.name) this.nodeStates.learn(rumour, member.name, nowMs);
     const { content } = frame;

@@ -224,6 +224,35 @@ describe("a partition", () => {
   );
 });
 
+describe.each(seeds(firstSeeds(4)))("a partial cut, with seed %i", (seed) => {
+  it.each([3, 11])("is noticed in time by a node that hears %i nodes and is not heard", (nodes) => {
+    const field = settled(nodes, seed);
+    field.reaches = (from) => from !== "node0001";
+    const cutAtMs = field.nowMs;
+    field.run(TIMINGS.deadMs / 2);
+    const heard = field
+      .machine("node0001")
+      .view()
+      .map(({ heardAtMs = 0 }) => heardAtMs);
+    expect(Math.max(...heard)).toBeLessThanOrEqual(cutAtMs + TIMINGS.keepaliveMs);
+  });
+
+  it("between two nodes is a dead link, and no death", () => {
+    const field = settled(5, seed);
+    const cut = () =>
+      field
+        .machine("node0001")
+        .view()
+        .flatMap(({ name, links }) => (links[0]?.state === "dead" ? name : []));
+    field.reaches = (from, to) => [from, to].toSorted().join() !== "node0001,node0002";
+    field.run(5 * TIMINGS.deadMs);
+    expect([cut(), deaths(field)]).toEqual([["node0002"], []]);
+    field.reaches = () => true;
+    field.run(TIMINGS.deadMs);
+    expect(cut()).toEqual([]);
+  });
+});
+
 describe("data of a resource policy", () => {
   it("reaches all other nodes: published fields, and each message once", () => {
     const field = settled(30, 11);

@@ -24,7 +24,7 @@ const LONGEST_REPEAT_MS = 2000;
 /** Time limit for the reply to `open`. An older Systole ignores calls, and can be recognised only by this timeout. */
 const OPEN_MS = 2000;
 
-const SILENT = failure("silent", "the node runs an older Systole, or has just failed");
+const SILENT = failure("silent", "the node has just failed, cannot be reached, or runs an older Systole");
 export const REFUSALS = {
   busy: failure("busy", "too many calls are under way; try again in a moment"),
   insecure: failure(
