@@ -39,6 +39,12 @@ it.each<[string, readonly Happened[], string | undefined]>([
     [judged(1, true), LOST, judged(99, true), claim("node-lost", ["bravo"])],
     "node.changed",
   ],
+  ["a verdict of the last daemon", [judged(90, false), [95, "daemon.starting", {}], STOPPED], undefined],
+  [
+    "a verdict that the last daemon had too",
+    [judged(90, false), [95, "daemon.starting", {}], judged(99, false), STOPPED],
+    "isolation.judged",
+  ],
   ["a failure on the node that loses the group", [FAILED, claim("failed", ["bravo"])], "resource.failed"],
   ["a failure on a third node", [FAILED, claim("failed", ["charlie"])], undefined],
   [

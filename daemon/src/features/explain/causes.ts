@@ -40,6 +40,7 @@ export class RecentCauses<Item extends Placed> {
 
   /** Call it for every entry. Returns the latest cause that its declaration allows. Undefined: the entry has no known cause. */
   causeOf(effect: Placed): Item | undefined {
+    if (effect.entry.name === "daemon.starting") this.endStates(effect);
     const fitting: Item[] = [];
     for (const { cause, rule } of TABLE.get(effect.entry.name) ?? []) {
       const { when = {}, unless, withinMs = WITHIN_MS } = rule;
@@ -74,6 +75,15 @@ export class RecentCauses<Item extends Placed> {
       const left = items.filter((item) => item.at >= at - REACH);
       if (left.length === 0) this.byName.delete(name);
       else this.byName.set(name, left);
+    }
+  }
+
+  /** A new daemon does not have the states of the last one. */
+  private endStates({ entry, wallMs }: Placed): void {
+    for (const [key, { item }] of this.states) {
+      if (item.entry.node !== entry.node) continue;
+      this.endsMs.set(item, wallMs);
+      this.states.delete(key);
     }
   }
 
