@@ -74,5 +74,9 @@ describe("observations of the host", () => {
     const { events } = self.observe({ carriers: [], stolenMs: 1600, cpus: 2 }, 2000);
     expect(self.view(2000).stealShare).toBeCloseTo(0.3);
     expect(events).toMatchObject([{ name: "self.steal", level: "warn" }]);
+    const later = (stolenMs: number, atMs: number) =>
+      self.observe({ carriers: [], stolenMs, cpus: 2 }, atMs).events;
+    expect([...later(1600, 3000), ...later(2200, 4000), ...later(2200, 5000)]).toEqual([]);
+    expect(later(2200, 64_000)).toMatchObject([{ name: "self.steal", level: "info" }]);
   });
 });

@@ -13,8 +13,8 @@ export interface ConditionTimings {
 const SHORTEST_SUSPENSION_MS = 50;
 /** Share of time in which processes wait for a CPU: the machine counts as overloaded from `beginsAt` on, until the share falls below `endsAt`. */
 const STRAIN = { beginsAt: 0.6, endsAt: 0.3 } as const;
-/** The same for the share of CPU time that the hypervisor gave to other machines. */
-const STEAL = { beginsAt: 0.2, endsAt: 0.05 } as const;
+/** The same for the share of CPU time that the hypervisor gave to other machines. That comes in bursts, so it must stay low for `calmMs`. */
+const STEAL = { beginsAt: 0.2, endsAt: 0.05, calmMs: 60_000 } as const;
 
 export interface Verdict {
   /** Undefined: nothing changed that concerns the policy. */
@@ -34,7 +34,7 @@ export class SelfCondition {
   private stealShare: number | undefined;
   private cutOff = false;
   private strained = false;
-  private robbed = false;
+  private robbedUntilMs = Number.NEGATIVE_INFINITY;
   private worst = { lateMs: 0, atMs: Number.NEGATIVE_INFINITY };
   private lateTimes = 0;
 
@@ -106,9 +106,10 @@ export class SelfCondition {
     if (before === undefined || nowMs <= before.atMs) return [];
     const share = grown(stolenMs, before.ms) / ((nowMs - before.atMs) * cpus);
     this.stealShare = Math.min(1, share);
-    const was = this.robbed;
-    this.robbed = this.stealShare >= (was ? STEAL.endsAt : STEAL.beginsAt);
-    return was === this.robbed ? [] : [strainEvent("self.steal", this.robbed, this.stealShare)];
+    const was = before.atMs < this.robbedUntilMs;
+    if (share >= (was ? STEAL.endsAt : STEAL.beginsAt)) this.robbedUntilMs = nowMs + STEAL.calmMs;
+    const is = nowMs < this.robbedUntilMs;
+    return was === is ? [] : [strainEvent("self.steal", is, this.stealShare)];
   }
 
   private notePressure({ cpuPressure }: SelfObserved): EngineEvent[] {

@@ -171,7 +171,7 @@ export class GroupFiles {
         fallback,
         replacedEdits: await stillReplaced(store, files),
       });
-      logEvent(log, newEvent("sync.version-made", { group: service.group, changes }));
+      logEvent(log, newEvent("sync.version-made", { group: service.group, changes: changes || "none here" }));
     });
   }
 
