@@ -90,7 +90,8 @@ export const SUITES = [
     files: /(?<!\.long)\.sim\.test\.ts$/,
     needs: [],
     // Two halves, because each process spends some seconds on optimizing the engine.
-    batch: (file) => (/^daemon\/|\/sim\/(many\/|span-|placed\/|agreement\/)/.test(file) ? "lives" : "scenarios"),
+    batch: (file) =>
+      /^daemon\/|\/sim\/(many\/|span-|placed\/|agreement\/)/.test(file) ? "lives" : "scenarios",
     computes: true,
     inGate: true,
   },

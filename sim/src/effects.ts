@@ -150,7 +150,7 @@ function transmit(
 /** Starts an operation of an agent. Operations of one resource run one after the other, as in the daemon. */
 function startOperation(cluster: Surroundings, node: SimNode, id: number, order: AgentOrder): void {
   const { resource, action, timeoutMs, handover = false } = order;
-  cluster.operationStarted(node, resource, action);
+  cluster.operationStarted(node, resource, action, order.urgent);
   const operation: Operation = { id, resource, action, sinceMs: cluster.nowMs, handover, ended: false };
   const mustWait = [...node.operations.values()].some(
     (other) => other.resource === resource && other.action !== "drain",

@@ -11,7 +11,7 @@ export interface Observer {
   /** An engine has handled an input, and its effects were carried out. */
   stepped?(node: SimNode, input: EngineInput, effects: readonly EngineEffect[]): void;
   /** An agent begins an operation. */
-  ordered?(node: SimNode, resource: string, action: AgentAction): void;
+  ordered?(node: SimNode, resource: string, action: AgentAction, isUrgent?: boolean): void;
   /** An agent has ended an operation. */
   done?(node: SimNode, resource: string, action: AgentAction, ok: boolean): void;
   /** A frame leaves a node, on one medium. */
@@ -53,10 +53,10 @@ export class SimulationLog {
       this.events.push({ atMs: this.nowMs, node: node.name, event });
   }
 
-  operationStarted(node: SimNode, resource: string, action: AgentAction): void {
+  operationStarted(node: SimNode, resource: string, action: AgentAction, isUrgent?: boolean): void {
     if (this.operations.length < SIM_LIMITS.remembered)
       this.operations.push(`${node.name} ${action} ${resource}`);
-    for (const observer of this.observers) observer.ordered?.(node, resource, action);
+    for (const observer of this.observers) observer.ordered?.(node, resource, action, isUrgent);
   }
 
   operationEnded(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {

@@ -26,6 +26,8 @@ export const LIMITS = {
   stopRetries: 10,
   stopRetryMs: 1000,
   stuckStopRetryMs: 30_000,
+  /** In an urgent stop, the addresses of a group wait at most this long for its other resources. */
+  urgentStopMs: 200,
   /** In a planned change, the old node waits at most this long for the new one to prepare the group, beyond the time limits of its starts, and again to start it. */
   handoverMs: 60_000,
   /**

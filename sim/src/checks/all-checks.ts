@@ -62,12 +62,13 @@ class OrderCheck implements Observer {
     for (const key of this.reported.keys()) if (key.startsWith(`${node.name} `)) this.reported.delete(key);
   }
 
-  ordered(node: SimNode, resource: string, action: AgentAction): void {
+  ordered(node: SimNode, resource: string, action: AgentAction, isUrgent = false): void {
     const neighbours = neighboursOf(this.groups, resource);
     if (neighbours === undefined) return;
-    const { before, after } = neighbours;
+    const { before, after, isAddress } = neighbours;
     const stateOf = (name: string): "runs" | "gone" | undefined => this.reported.get(`${node.name} ${name}`);
-    if (action === "stop") {
+    // An address that another node may have already does not wait for a slow stop.
+    if (action === "stop" && !(isUrgent && isAddress)) {
       const left = after.filter((name) => stateOf(name) === "runs");
       if (left.length > 0) this.complain(node, `stops ${resource} before ${left.join(", ")}`);
     }
@@ -103,7 +104,9 @@ class OrderCheck implements Observer {
 function neighboursOf(
   groups: readonly ClaimedGroup[],
   resource: string,
-): { readonly before: readonly string[]; readonly after: readonly string[] } | undefined {
+):
+  | { readonly before: readonly string[]; readonly after: readonly string[]; readonly isAddress: boolean }
+  | undefined {
   for (const { resources, isAddress } of groups) {
     const at = resources.indexOf(resource);
     if (at < 0) continue;
@@ -112,6 +115,7 @@ function neighboursOf(
     return {
       before: resources.filter((_, index) => index < at && isOrdered(index)),
       after: resources.filter((_, index) => index > at && isOrdered(index)),
+      isAddress: isAddress[at] === true,
     };
   }
   return undefined;

@@ -161,9 +161,9 @@ export class CurrentOperations {
   }
 
   /** Runs an action beside the current operation. Returns its id; its result is ignored. */
-  runUntracked(member: Member, action: AgentAction): number {
+  runUntracked(member: Member, action: AgentAction, how?: Pick<AgentOrder, "urgent">): number {
     const id = this.init.nextId();
-    this.ask(member, action, id);
+    this.ask(member, action, id, how);
     return id;
   }
 

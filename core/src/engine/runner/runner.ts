@@ -20,7 +20,7 @@ import { CurrentOperations, groupState, type Operation, type OperationInit } fro
 import { Promotion, type Role } from "./promotion.js";
 import { type MemberEvent, Recovery } from "./recovery.js";
 import { Replacement } from "./replacement.js";
-import { Sequence } from "./sequence.js";
+import { Sequence, UrgentStop } from "./sequence.js";
 import { Trials } from "./trials.js";
 import { WarmStandby } from "./warm-standby.js";
 
@@ -38,8 +38,7 @@ export class Runner {
   key: string;
   private readonly members: Member[];
   private wish: Wish = "stop";
-  /** Another node may run the group already, so stops do not wait for anything to finish first. */
-  private urgent = false;
+  private readonly urgent: UrgentStop;
   private readonly operation: CurrentOperations;
   private readonly failedStops: FailedStops;
   /** A failed stop, or a `look` that has left doubt, is repeated at this time. */
@@ -67,6 +66,7 @@ export class Runner {
     this.trials = new Trials(this.members);
     this.replacement = new Replacement(this.members, shouldRun, this.trials);
     this.handover = new Handover(this.members, this.operation);
+    this.urgent = new UrgentStop(this.members, this.operation);
     this.maintenance = new Maintenance(this.members);
     this.adoption = new Adoption(this.members);
     const { event } = this;
@@ -89,7 +89,7 @@ export class Runner {
       handover,
       standby: this.standby,
       shouldRun,
-      isUrgent: () => this.urgent,
+      urgent: this.urgent,
       allStarted: () => (this.startFailure = undefined),
     });
     if (init.promotable === true) this.promotion.enable(group);
@@ -129,9 +129,9 @@ export class Runner {
   }
 
   private changeWish(wish: Wish, nowMs: number, urgent: boolean): void {
-    const hurries = wish === "stop" && urgent && !this.urgent;
+    const hurries = wish === "stop" && urgent && !this.urgent.isOn;
     if (wish === this.wish && !hurries) return;
-    this.urgent = wish === "stop" && urgent;
+    this.urgent.turn(wish === "stop" && urgent, nowMs);
     if (wish !== this.wish) this.resetFor(wish, nowMs);
     this.operation.cancel(
       wish === "run"
@@ -247,19 +247,21 @@ export class Runner {
   tick(nowMs: number): void {
     for (const member of this.members) this.forgetExpired(member, nowMs);
     this.standby.tick(nowMs);
+    if (!this.isMaintained()) this.urgent.tick(nowMs);
     if (this.retryAtMs !== undefined && nowMs < this.retryAtMs) return;
     this.retryAtMs = undefined;
     this.advance(nowMs);
   }
 
   deadline(): number {
-    const expiresMs = this.recovery.failuresExpireAtMs();
-    if (this.isMaintained() || this.operation.isRunning()) return expiresMs;
+    const removesMs = this.isMaintained() ? Infinity : this.urgent.deadline();
+    const dueMs = Math.min(removesMs, this.recovery.failuresExpireAtMs());
+    if (this.isMaintained() || this.operation.isRunning()) return dueMs;
     const promotesMs = (this.sequence.toPromote() && this.promotion.heldUntilMs()) ?? Infinity;
-    if (this.retryAtMs !== undefined) return Math.min(expiresMs, promotesMs, this.retryAtMs);
-    if (!this.shouldRun()) return Math.min(expiresMs, this.standby.deadline());
+    if (this.retryAtMs !== undefined) return Math.min(dueMs, promotesMs, this.retryAtMs);
+    if (!this.shouldRun()) return Math.min(dueMs, this.standby.deadline());
     const monitorMs = this.members.reduce((atMs, member) => Math.min(atMs, member.nextMonitorMs()), Infinity);
-    return Math.min(expiresMs, promotesMs, monitorMs, this.recovery.restartAtMs());
+    return Math.min(dueMs, promotesMs, monitorMs, this.recovery.restartAtMs());
   }
 
   /** Returns true when the report belongs to this group. */
@@ -271,7 +273,7 @@ export class Runner {
       if (left !== undefined) this.settle(operation, left, nowMs);
       this.trials.observed(member, step === "monitor" && !cancelled, nowMs);
     });
-    if (!isOwn) return this.handover.drained(id);
+    if (!isOwn && !this.urgent.ended(id, result)) return this.handover.drained(id);
     this.advance(nowMs);
     return true;
   }
@@ -413,7 +415,7 @@ export class Runner {
     if (this.isMaintained() || nowMs < (this.retryAtMs ?? nowMs)) return;
     const restarts = this.shouldRun();
     const next = restarts ? this.sequence.up(nowMs) : this.sequence.down();
-    const urgent = this.urgent || this.handover.stage === "cut";
+    const urgent = this.urgent.isOn || this.handover.stage === "cut";
     if (next !== undefined) this.operation.begin(...next, { urgent, restarts });
   }
 

@@ -1,8 +1,10 @@
 // The order of the operations of a group: which step comes next, for which resources.
+import type { OperationResult } from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
 import type { Handover } from "./handover.js";
 import type { Maintenance } from "./maintenance.js";
 import type { Member } from "./member.js";
-import { firstOf, isUnknown, lastOf, type NextStep, stepOf } from "./operation.js";
+import { type CurrentOperations, firstOf, isUnknown, lastOf, type NextStep, stepOf } from "./operation.js";
 import type { Promotion } from "./promotion.js";
 import type { Recovery } from "./recovery.js";
 import type { Replacement } from "./replacement.js";
@@ -19,8 +21,7 @@ interface SequenceInit {
   readonly handover: Handover;
   readonly standby: WarmStandby;
   readonly shouldRun: () => boolean;
-  /** Another node may run the group already. */
-  readonly isUrgent: () => boolean;
+  readonly urgent: UrgentStop;
   readonly allStarted: () => void;
 }
 
@@ -97,7 +98,7 @@ export class Sequence {
     if (member === undefined) return undefined;
     if (isUnknown(member)) return [last.filter(isUnknown), "look"];
     const known = last.filter((one) => !isUnknown(one));
-    if (this.init.shouldRun() || this.init.isUrgent()) return [known, "stop"];
+    if (this.init.shouldRun() || this.init.urgent.isOn) return [known, "stop"];
     return this.init.handover.keeps(member) ? undefined : this.init.handover.nextDown(known);
   }
 
@@ -105,4 +106,48 @@ export class Sequence {
     const runs = this.init.members.every((member) => member.isStarted());
     return this.init.shouldRun() && runs ? this.init.promotion.nextToPromote() : undefined;
   }
+}
+
+/**
+ * A stop while another node may run the group already, or soon. Services stop first, so that their users still hear the end of their connections. But
+ * a slow or failed stop must not leave an address on two nodes, so after a short time the addresses are removed out of their turn.
+ */
+export class UrgentStop {
+  isOn = false;
+  private removesAtMs = Infinity;
+  /** By the id of its operation: each address that is being removed out of its turn. */
+  private readonly removals = new Map<number, Member>();
+
+  constructor(
+    private readonly members: readonly Member[],
+    private readonly operation: CurrentOperations,
+  ) {}
+
+  turn(isOn: boolean, nowMs: number): void {
+    this.isOn = isOn;
+    this.removesAtMs = isOn ? nowMs + LIMITS.urgentStopMs : Infinity;
+    this.removals.clear();
+  }
+
+  deadline(): number {
+    return this.isOn && this.members.some(waitsForItsTurn) ? this.removesAtMs : Infinity;
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.deadline()) return;
+    for (const member of this.members.filter(waitsForItsTurn)) {
+      member.state = "stopping";
+      this.removals.set(this.operation.runUntracked(member, "stop", { urgent: true }), member);
+    }
+  }
+
+  /** Returns whether the operation was such a removal. One that has failed is repeated in its turn. */
+  ended(id: number, result: OperationResult): boolean {
+    if (result.ok) this.removals.get(id)?.settle("stopped");
+    return this.removals.delete(id);
+  }
+}
+
+function waitsForItsTurn({ isAddress, state }: Member): boolean {
+  return isAddress && state === "started";
 }

@@ -43,6 +43,36 @@ it("checks, starts and stops neighbouring addresses together, and services in th
   expect(rounds(group)).toEqual(["stop d, stop c", "stop web", "stop db", "stop b, stop a"]);
 });
 
+it.each([
+  ["is slow", undefined],
+  ["fails", BROKEN],
+])("removes the addresses out of their turn if an urgent stop %s", (_, result) => {
+  const group = started("a db b web");
+  group.runner.want("stop", 0, true);
+  if (result) group.answer(result);
+  expect(group.runner.deadline()).toBe(LIMITS.urgentStopMs);
+  group.runner.tick((group.nowMs = LIMITS.urgentStopMs));
+  expect(group.pending().slice(-2)).toEqual(["stop a", "stop b"]);
+  group.pass(5000);
+  expect(group.runner.state()).toBe("stopped");
+});
+
+it("adds such an address again if the group may run after all", () => {
+  const group = started("a web");
+  group.runner.want("stop", 0, true);
+  group.runner.tick(LIMITS.urgentStopMs);
+  group.runner.want("run", LIMITS.urgentStopMs);
+  expect(group.settle()).toEqual(["stop web", "stop a", "start a", "start web"]);
+  expect(group.runner.state()).toBe("started");
+});
+
+it("keeps the order of a slow stop that is not urgent", () => {
+  const group = started("a web");
+  group.runner.want("stop", 0);
+  group.runner.tick(60_000);
+  expect(group.pending()).toEqual(["stop web"]);
+});
+
 it("prepares, releases and adopts them together", () => {
   const next = groupOf("a b web");
   next.settle();
