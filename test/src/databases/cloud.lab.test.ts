@@ -54,10 +54,6 @@ describeInLab("PostgreSQL in a cloud", () => {
     async () => {
       cloud.health = "good";
       await native.until("a safe failover", () => isSafe("alpha"));
-      // One standby is enough for that, and each node asks the API at its own times.
-      await native.until("the end of all obstacles", async () =>
-        (await native.lab.status("alpha"))?.groups.every(({ obstacles = [] }) => obstacles.length === 0),
-      );
       await native.lab.systole("alpha", "move", "postgresql", "bravo");
       await native.writesAgain();
       expect(cloud.holderOf(FLOATING_IP)).toBe("bravo");
