@@ -125,6 +125,7 @@ export class Runner {
   /** An earlier daemon of this node has left the group running. */
   adopt(unmonitored: readonly string[] = []): void {
     this.wish = "run";
+    this.urgent.turn(false, 0);
     this.adoption.begin(unmonitored);
   }
 

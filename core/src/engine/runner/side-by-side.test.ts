@@ -66,6 +66,18 @@ it("adds such an address again if the group may run after all", () => {
   expect(group.runner.state()).toBe("started");
 });
 
+it("keeps the address of a group that is adopted after an urgent stop", () => {
+  const group = started("a web");
+  group.runner.want("stop", 0, true);
+  group.settle();
+  for (const service of group.services.values()) service.runs = true;
+  group.runner.adopt();
+  group.runner.tick(0);
+  group.settle();
+  group.runner.tick(60_000);
+  expect([group.runner.state(), group.pending()]).toEqual(["started", []]);
+});
+
 it("keeps the order of a slow stop that is not urgent", () => {
   const group = started("a web");
   group.runner.want("stop", 0);
