@@ -17,6 +17,7 @@ async function node(holder: string | undefined = "other") {
     calls: [] as string[],
     reads: undefined as CloudFailure | undefined,
     writes: undefined as CloudFailure | undefined,
+    readMs: 0,
     assignMs: 0,
     isSilent: false,
   };
@@ -25,6 +26,7 @@ async function node(holder: string | undefined = "other") {
       api.calls.push("holderOf");
       if (api.isSilent) await new Promise(() => undefined);
       if (api.reads) throw new CloudError(api.reads, "no reading");
+      if (api.readMs > 0) await pause(clock, api.readMs, signal);
       return api.holder === "self" ? asker : api.holder;
     },
     async assign(_address, _node, waits) {
@@ -124,6 +126,25 @@ describe("an address in a cloud", () => {
     }
     expect([...ofSpare]).toEqual([expect.stringContaining("no reading")]);
   });
+
+  it.each([
+    ["unavailable", undefined],
+    [undefined, "unavailable"],
+  ] as const)(
+    "keeps the result of a test when an earlier question is answered later (%s, then %s)",
+    async (was, is) => {
+      const { agent, api, pass } = await node();
+      api.reads = was;
+      await agent.remarks(RESOURCE, signal);
+      await pass(601_000);
+      Object.assign(api, { reads: undefined, readMs: 2000 });
+      await agent.obstacle(RESOURCE, signal);
+      Object.assign(api, { reads: is, readMs: 0 });
+      const [remark] = await agent.remarks(RESOURCE, signal);
+      await pass(3000);
+      expect(await agent.obstacle(RESOURCE, signal)).toBe(remark?.replace("to this machine", "here"));
+    },
+  );
 
   it("does not start if the cloud refuses to take it from another machine", async () => {
     const { agent, api } = await node();

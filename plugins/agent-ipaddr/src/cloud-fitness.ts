@@ -52,7 +52,10 @@ export class CloudFitness {
 
   /** When an API comes back, the serving node must find that out first, or its group would leave. So it takes two successes to end an obstacle. */
   async #renew(address: string, before: string | undefined): Promise<void> {
+    const outdated = this.#results.get(address);
     const reason = await this.#ask(address);
+    const isOvertaken = this.#results.get(address) !== outdated;
+    if (isOvertaken) return;
     const isFirstSuccess = reason === undefined && before !== undefined && !this.#recovering.has(address);
     this.note(address, isFirstSuccess ? before : reason);
     if (isFirstSuccess) this.#recovering.add(address);
