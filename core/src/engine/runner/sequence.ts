@@ -113,7 +113,6 @@ export class Sequence {
  * a slow or failed stop must not leave an address on two nodes, so after a short time the addresses are removed out of their turn.
  */
 export class UrgentStop {
-  isOn = false;
   private removesAtMs = Infinity;
   /** By the id of its operation: each address that is being removed out of its turn. */
   private readonly removals = new Map<number, Member>();
@@ -123,8 +122,11 @@ export class UrgentStop {
     private readonly operation: CurrentOperations,
   ) {}
 
+  get isOn(): boolean {
+    return this.removesAtMs < Infinity;
+  }
+
   turn(isOn: boolean, nowMs: number): void {
-    this.isOn = isOn;
     this.removesAtMs = isOn ? nowMs + LIMITS.urgentStopMs : Infinity;
     this.removals.clear();
   }
