@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { BUILD, JOBS, OTHER_LINE } from "./tests/parts.mjs";
 import { currentRuntime, currentTree, logOf, Results } from "./tests/results.mjs";
 import { runJob } from "./tests/run-job.mjs";
-import { runJobs, saveTimes } from "./tests/run-jobs.mjs";
+import { runJobs, saveTimes, slownessOf } from "./tests/run-jobs.mjs";
 import { root, step } from "./tests/run.mjs";
 import { Snapshot } from "./tests/snapshot.mjs";
 
@@ -80,7 +80,8 @@ async function verify(jobs, trustsGreen) {
     return outcome;
   };
   const isReady = async ({ needs }) => needs.every((need) => provided.get(need));
-  await runJobs([...due.keys()], { perform, isReady, quietMs: 60_000 });
+  const slowness = slownessOf(JOBS, (job) => results.last(job));
+  await runJobs([...due.keys()], { perform, isReady, quietMs: 60_000, slowness });
   console.log(`\nThis run took ${process.uptime().toFixed(0)} s.`);
 }
 

@@ -33,12 +33,24 @@ export function saveTimes(jobs, outcomeOf) {
 }
 
 /**
+ * How many times more processor time the jobs have needed on this machine than the file says, and at least 1. Labs that fit side by side on a fast
+ * machine starve each other's daemons on a slow one.
+ * @type {(jobs: readonly Job[], outcomeOf: (job: Job) => Omit<JobOutcome, "output"> | undefined) => number}
+ */
+export function slownessOf(jobs, outcomeOf) {
+  const times = readTimes();
+  const measured = jobs.filter((job) => times.has(job.name) && outcomeOf(job)?.cpuSeconds);
+  const total = (timesOf) => measured.reduce((sum, job) => sum + timesOf(job).cpuSeconds, 0);
+  return measured.length === 0 ? 1 : Math.max(1, total(outcomeOf) / total(({ name }) => times.get(name)));
+}
+
+/**
  * `isReady` resolves when a job has what it needs, or with false if it cannot run. After `quietMs` without a line, the running jobs are named.
  * @param {readonly Job[]} jobs
- * @param {{ perform: (job: Job) => Promise<JobOutcome>, isReady?: (job: Job) => Promise<boolean>, quietMs: number }} options
+ * @param {{ perform: (job: Job) => Promise<JobOutcome>, isReady?: (job: Job) => Promise<boolean>, quietMs: number, slowness?: number }} options
  * @returns {Promise<readonly JobOutcome[]>}
  */
-export async function runJobs(jobs, { perform, isReady = async () => true, quietMs }) {
+export async function runJobs(jobs, { perform, isReady = async () => true, quietMs, slowness = 1 }) {
   const [pool, times, outcomes] = [new Pool(), readTimes(), []];
   const progress = setInterval(() => {
     const names = [...pool.running].map(({ name }) => name).join(", ");
@@ -47,7 +59,7 @@ export async function runJobs(jobs, { perform, isReady = async () => true, quiet
   const runOne = async (job) => {
     if (!(await isReady(job))) return;
     const { seconds, cpuSeconds } = times.get(job.name) ?? UNKNOWN;
-    const entry = { ...job, seconds, weight: job.isAlone ? Infinity : cpuSeconds / seconds };
+    const entry = { ...job, seconds, weight: job.isAlone ? Infinity : (slowness * cpuSeconds) / seconds };
     const outcome = await pool.run(entry, () => perform(job));
     const title = `[${outcomes.push(outcome)}/${jobs.length}] ${job.name}`;
     printEnd(

@@ -3,6 +3,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { expect, it } from "vitest";
 
 const { Pool } = await import(new URL("../../../scripts/tests/pool.mjs", import.meta.url).href);
+const { slownessOf } = await import(new URL("../../../scripts/tests/run-jobs.mjs", import.meta.url).href);
 
 /** Adds jobs, written as NAME:SECONDS:WEIGHT, to a pool of two cores. One without a weight only computes. */
 function poolOf(jobs: string) {
@@ -38,4 +39,10 @@ it("starts nothing beside a lab that needs the whole machine", async () => {
   const runningAfter = poolOf("busy:9:Infinity lab:1:0.2 sim:5");
   expect(await runningAfter()).toBe("busy");
   expect(await runningAfter("busy")).toBe("lab sim");
+});
+
+it("takes a machine for as much slower as its jobs have needed more processor time, and never for faster", () => {
+  const jobs = [{ name: "lint" }, { name: "a new job" }];
+  const after = (cpuSeconds?: number) => slownessOf(jobs, () => ({ cpuSeconds }));
+  expect([after(undefined), after(0.01), after(2000) / after(1000)]).toEqual([1, 1, 2]);
 });
