@@ -43,9 +43,12 @@ export class LabNode {
   /** Starts the daemon and returns at once, before it serves. */
   async start(): Promise<void> {
     if (this.daemonProcesses().length > 0) throw new LabError(`${this.name}: the daemon already runs`);
+    // As `join` and systemd start it. Only a daemon that leads its session can raise its priority, and those that do would starve this one.
+    const session = this.implementation === "systole" ? ["setsid"] : [];
+    const command = [...session, ...this.program.command(this.name)];
     const log = openSync(this.view.outside(DAEMON_LOG), "a");
     try {
-      this.daemon = this.host.spawn(this.program.command(this.name), ["ignore", log, log], this.environment);
+      this.daemon = this.host.spawn(command, ["ignore", log, log], this.environment);
       await once(this.daemon, "spawn");
     } finally {
       closeSync(log);

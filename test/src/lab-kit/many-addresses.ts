@@ -9,7 +9,6 @@ import { formCluster } from "./init-and-join.js";
 import type { LabNode } from "./lab-node.js";
 import { Lab } from "./lab.js";
 import { memberLines, THREE, TWO, yamlFiles } from "./machine-files.js";
-import { type ClusterProgram, PROGRAMS } from "./programs.js";
 import { LabError, waitFor } from "./wait.js";
 
 type Name = (typeof THREE)[number];
@@ -38,12 +37,6 @@ export const DEAD_MS = {
 } as const;
 /** keepalived sends only this many addresses in its advertisements. */
 const ADVERTISED = 20;
-
-/** As `join` and systemd start it. Only a daemon that leads its session can raise its priority above that of other sessions. */
-const IN_OWN_SESSION: ClusterProgram = {
-  ...PROGRAMS.systole,
-  command: (node) => ["setsid", ...PROGRAMS.systole.command(node)],
-};
 
 /** A program that answers each line with a line of JSON. */
 class Dialogue {
@@ -90,7 +83,7 @@ export class ManyAddresses {
       for (const [index, name] of THREE.entries()) {
         const node = hosts.node(name);
         node.write([{ path: "/etc/keepalived/keepalived.conf", text: keepalivedConf(name, addresses) }]);
-        node.become(options.implementation === "systole" ? IN_OWN_SESSION : "keepalived");
+        node.become(options.implementation);
         await new Dialogue(node.host, ["serve", name, `fd20::${String(index + 1)}`]).answer();
       }
       await knowNeighbours(hosts, addresses);
