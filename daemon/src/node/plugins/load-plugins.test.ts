@@ -114,7 +114,6 @@ describe("loading a plugin", () => {
   it.each([
     ["throws", "throw new Error('no licence');", "the import of @acme/queue 1.2.3 failed: no licence"],
     ["is not JavaScript", "export default {", "the import of @acme/queue 1.2.3 failed: "],
-    ["never ends", "await new Promise(() => undefined);", "failed: it took longer than 300 ms"],
     [
       "has no default export",
       "export const plugin = {};",
@@ -122,9 +121,14 @@ describe("loading a plugin", () => {
     ],
     ["has another default export", "export default { name: 'x' };", "was not made by definePlugin"],
   ])("reports a plugin whose code %s", async (_what, text, reason) => {
-    const problem = await problemOf(writePackage("queue", text), 300);
+    const problem = await problemOf(writePackage("queue", text));
     expect(problem).toMatch(/^The plugin \.\/queue cannot be loaded: /);
     expect(problem).toContain(reason);
+  });
+
+  it("reports a plugin whose code never ends", async () => {
+    const problem = await problemOf(writePackage("queue", "await new Promise(() => undefined);"), 300);
+    expect(problem).toMatch(/^The plugin \.\/queue cannot be loaded: .*failed: it took longer than 300 ms/);
   });
 
   it.each([
