@@ -141,6 +141,7 @@ describe("an address in a cloud", () => {
       await agent.obstacle(RESOURCE, signal);
       Object.assign(api, { reads: is, readMs: 0 });
       const [remark] = await agent.remarks(RESOURCE, signal);
+      expect(remark?.split(": ").at(-1)).toBe(is && "no reading");
       await pass(3000);
       expect(await agent.obstacle(RESOURCE, signal)).toBe(remark?.replace("to this machine", "here"));
     },
