@@ -1,6 +1,6 @@
 // Tests how the shared configuration is merged into the systole.yaml of a node, and how that file is replaced.
 import "../../features.js";
-import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { parse } from "yaml";
@@ -80,21 +80,4 @@ it("replaces a file atomically, and keeps the former text; if the file is new al
   expect([readFileSync(path, "utf8"), former()]).toEqual(["three\n", "two\n"]);
   expect(await replaceConfiguration(machine.files, path, "three\n", "three\n")).toBeUndefined();
   expect(readdirSync(directory)).toHaveLength(2);
-});
-
-it.each([
-  ["keeps its mode", "port: 5432", 0o644],
-  ["becomes private when it gets a secret", "passwd: Hunter2", 0o600],
-])("a file that every user can read %s", async (_, parameter, mode) => {
-  const directory = temporaryDirectory();
-  const path = join(directory, "systole.yaml");
-  writeFileSync(path, OWN);
-  chmodSync(path, 0o644);
-  await replaceConfiguration(
-    machine.files,
-    path,
-    `${OWN}resources: { db: { parameters: { ${parameter} } } }\n`,
-    OWN,
-  );
-  expect(statSync(path).mode & 0o777).toBe(mode);
 });

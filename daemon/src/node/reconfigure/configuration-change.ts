@@ -90,6 +90,9 @@ export interface Examined {
   /** The text that `file` replaces, and whether that has edits. */
   readonly fileBefore?: string;
   readonly isEdited?: boolean;
+  /** Whether that text or the running one spells out a secret, and whether `file` has one that `fileBefore` lacks. */
+  readonly hadSecret?: boolean;
+  readonly addsSecret?: boolean;
   /** What the cluster record gets, if all nodes can follow it as a whole. */
   readonly recorded?: RecordedText;
   /** Every setting in which the text differs from the running one, except keys. */

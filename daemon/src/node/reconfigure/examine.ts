@@ -21,6 +21,7 @@ import {
 } from "../config/read-config.js";
 import { keysOf, readAuthKeys, type UsableKeys } from "../config/signing-keys.js";
 import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
+import { hasNewSecret } from "../config/systole-yaml/reader.js";
 import { failureOnTrial } from "../plugins/lone-providers.js";
 import { refusals, reloadedResources, unfitResources } from "../plugins/plugin-problems.js";
 import { pluginsWithNewCode } from "./changed-code.js";
@@ -77,7 +78,19 @@ export async function examine(
   return {
     ...files,
     ...textsOf(machine.installation, request, files),
+    ...secretsOf(request.running, files),
     problems: [...files.problems, ...found.found],
+  };
+}
+
+function secretsOf(
+  { systoleYamlText: own = "" }: Running,
+  { file, fileBefore = "" }: Examined,
+): Pick<Examined, "hadSecret" | "addsSecret"> {
+  if (file === undefined) return {};
+  return {
+    hadSecret: [own, fileBefore].some((text) => hasNewSecret("", text)),
+    addsSecret: hasNewSecret(fileBefore, file),
   };
 }
 

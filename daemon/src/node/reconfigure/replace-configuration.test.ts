@@ -13,7 +13,7 @@ it.each([
   const [target, path] = [`${directory}/checkout`, `${directory}/systole.yaml`];
   writeFileSync(target, `${mark}a: ä\r\n`, { encoding, mode: 0o644 });
   link(target, path);
-  await replaceConfiguration(machine.files, path, "password: ö\n", "");
+  await replaceConfiguration(machine.files, path, "password: ö\n", "", { addsSecret: true });
   expect(readFileSync(target, encoding)).toBe(`${mark}password: ö\r\n`);
   expect(statSync(target).mode & 0o7).toBe(0);
 });

@@ -10,6 +10,10 @@ import {
 import { dirname } from "node:path";
 import { normalized, withLineEndsOf } from "../../kit/line-ends.js";
 import { decode, encodeLike } from "../config/config-file.js";
+import type { Examined } from "./configuration-change.js";
+
+/** What the caller knows of the texts. Parsing a long one here would delay the daemon's status messages. A text of which it knows nothing is kept private. */
+type Known = Pick<Examined, "isEdited" | "hadSecret" | "addsSecret">;
 
 /**
  * Replaces a configuration file, and saves its former text as `PATH.former`. `before` is the text that the daemon has used so far; it is saved if the
@@ -21,7 +25,7 @@ export async function replaceConfiguration(
   path: string,
   text: string,
   before: string,
-  isEdited = false,
+  { isEdited = false, hadSecret = true, addsSecret = true }: Known = {},
 ): Promise<string | false | undefined> {
   const { info, text: found } = await present(files, path);
   const isWritten = normalized(found) === normalized(text);
@@ -29,12 +33,12 @@ export async function replaceConfiguration(
   if (normalized(former) === normalized(text)) return undefined;
   const backup = `${path}.former`;
   if (former !== "") {
-    const { mode, owner } = await accessFor(info, "", former);
+    const { mode, owner } = accessFor(info, hadSecret);
     await files.replace(backup, former, { mode: mode & 0o707 });
     // Only root can give a file away.
     await files.change(backup, { owner, mode }).catch(() => undefined);
   }
-  return (isWritten || (await writeConfiguration(files, path, text, found))) && backup;
+  return (isWritten || (await writeConfiguration(files, path, text, found, addsSecret))) && backup;
 }
 
 /** False: the file no longer has the text `found`, so it stays. */
@@ -43,10 +47,11 @@ export async function writeConfiguration(
   path: string,
   text: string,
   found: string,
+  addsSecret: boolean,
 ): Promise<boolean> {
   const { info, bytes } = await present(files, path);
   const content = encodeLike(bytes, withLineEndsOf(found || text, text));
-  const access = await accessFor(info, found, text);
+  const access = accessFor(info, addsSecret);
   const isUntouched = async (): Promise<boolean> => (await present(files, path)).text === found;
   const replace = async (target: string): Promise<boolean> => {
     try {
@@ -92,10 +97,9 @@ async function present(
 }
 
 /** A file that every user can read becomes private when it gets a secret. A group that the operator has chosen keeps its access. */
-async function accessFor(info: FileInfo | undefined, before: string, text: string): Promise<ReplaceOptions> {
-  const { readYaml } = await import("../config/systole-yaml/reader.js");
-  const [known, mode] = [readYaml(before).secrets, (info?.mode ?? 0o644) & 0o777];
-  const exposes = (mode & 0o004) !== 0 && [...readYaml(text).secrets].some((secret) => !known.has(secret));
+function accessFor(info: FileInfo | undefined, getsSecret: boolean): ReplaceOptions {
+  const mode = (info?.mode ?? 0o644) & 0o777;
+  const exposes = getsSecret && (mode & 0o004) !== 0;
   return {
     mode: exposes ? mode & (info?.gid === info?.uid ? 0o700 : 0o770) : mode,
     ...(info && { owner: { uid: info.uid, gid: info.gid } }),

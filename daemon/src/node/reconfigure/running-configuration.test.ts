@@ -1,14 +1,16 @@
 // Tests which changes of the configuration a running daemon applies, and what they restart.
-import { readFileSync } from "node:fs";
+import { chmodSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { replaceFile } from "@systole/core/files";
 import { loggerOf } from "@systole/core/ports";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { Parser } from "yaml";
 import { machine } from "../../testkit/real-machine.js";
 import { sampleStatus } from "../../testkit/sample-status.js";
 import { makeWholeDirectory, runningIn, type HaDirectory } from "../../testkit/seed-files.js";
 import { stub } from "../../testkit/stub.js";
+import { readYaml } from "../config/systole-yaml/reader.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import { examine } from "./examine.js";
 import type { RunningConfiguration } from "./running-configuration.js";
@@ -142,6 +144,51 @@ describe("the running configuration", () => {
     expect(reconfigure).toHaveBeenCalledTimes(2);
     expect(logged).toEqual(["info daemon.reconfigured", "error daemon.configuration.kept"]);
   });
+});
+
+describe("a file that every user can read", () => {
+  const withHook = (name: string) => `${FILE}alerts: [{ webhook: "http://127.0.0.1/${name}" }]\n`;
+  const shorter = (text: string) => text.replace("drain: 5s", "drain: 4s");
+  const modeOf = (suffix: string) => statSync(running.path + suffix).mode & 0o777;
+
+  describe.each([
+    ["keeps its mode", FILE, shorter(FILE), 0o644, 0o644],
+    ["becomes private when it gets a secret", FILE, withHook("one"), 0o600, 0o644],
+    ["becomes private when it gets another secret", withHook("one"), withHook("two"), 0o600, 0o600],
+    ["keeps its mode with an old secret", withHook("one"), shorter(withHook("one")), 0o644, 0o600],
+  ])("%s", (_, before, text, mode, formerMode) => {
+    beforeEach(() => {
+      running = runningIn(makeWholeDirectory(before).path);
+      chmodSync(running.path, 0o644);
+    });
+
+    it("by an agreement", async () => {
+      expect(await running.follow(cluster, text)).toMatchObject({ ok: true });
+      expect([modeOf(""), modeOf(".former")]).toEqual([mode, formerMode]);
+    });
+
+    it("by an edit", async () => {
+      await running.editFile(() => text);
+      expect(modeOf("")).toBe(mode);
+    });
+  });
+});
+
+it("leaves the parsing of a long agreed text to the process that examines it", async () => {
+  const parse = vi.spyOn(Parser.prototype, "parse");
+  onTestFinished(() => parse.mockRestore());
+  running = runningIn(made.path, undefined, async (request, facts) => {
+    const examined = await examine(machine, request, facts);
+    // Displaces the texts that the reader remembers, which a daemon would not have.
+    readYaml("#".repeat(1_000_000));
+    expect(parse).toHaveBeenCalled();
+    parse.mockClear();
+    return examined;
+  });
+  const text = `${FILE.replace("drain: 5s", "drain: 4s")}${"#".repeat(40_000)}\n`;
+  await running.follow(cluster, text);
+  expect([readFileSync(running.path, "utf8"), await running.unapplied()]).toEqual([text, undefined]);
+  expect(parse).toHaveBeenCalledTimes(0);
 });
 
 describe("while the write of a file hangs", () => {

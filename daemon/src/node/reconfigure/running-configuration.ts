@@ -301,16 +301,21 @@ export class RunningConfiguration {
    */
   editFile(edit: (text: string) => string, { isInEffect = false } = {}): Promise<boolean> {
     return this.withFiles(async () => {
-      const { path } = this;
-      const file = readConfigFile(this.machine.files, path);
+      const [{ path }, { files }] = [this, this.machine];
+      const { hasNewSecret } = await import("../config/systole-yaml/reader.js");
+      const file = readConfigFile(files, path);
       if (!file.ok && !file.missing) throw new Error(`${path} cannot be read: ${file.reason}`);
       const before = file.ok ? file.text : "";
       const text = edit(before);
-      if (text !== before && text === "") await this.machine.files.remove(path);
-      else if (text !== before && !(await writeConfiguration(this.machine.files, path, text, before)))
+      const isChanged = text !== before;
+      if (isChanged && text === "") await files.remove(path);
+      else if (
+        isChanged &&
+        !(await writeConfiguration(files, path, text, before, hasNewSecret(before, text)))
+      )
         throw new Error(`${path} has changed meanwhile; try again`);
       if (isInEffect) await this.editRunning(edit);
-      return text !== before;
+      return isChanged;
     });
   }
 
@@ -397,7 +402,7 @@ export class RunningConfiguration {
     return renewal === undefined || handle.renewTransports(renewal).then(() => true, unreached);
   }
 
-  /** A failure is only a warning, because the cluster record has the text too. If its cause can pass, the write is repeated . */
+  /** A failure is only a warning, because the cluster record has the text too. If its cause can pass, the write is repeated. */
   private async write(pending: PendingWrite, isRepeated = false): Promise<void> {
     const { agreed, examined, origin } = pending;
     const { log, options } = this.init;
@@ -434,11 +439,11 @@ export class RunningConfiguration {
       isSameBase && (await isStillThere(examined))
         ? examined
         : await this.consider(this.fileWith(agreed), { isForAll: true });
-    const { file, fileBefore, hasUnagreed, isEdited } = latest;
+    const { file, fileBefore, hasUnagreed } = latest;
     if (hasUnagreed === true) this.logUnagreed();
     if (file === undefined || !(await isStillThere(latest))) return;
     if (changesSomething(examined.change) || file !== fileBefore) {
-      const former = await replaceConfiguration(this.machine.files, path, file, before, isEdited);
+      const former = await replaceConfiguration(this.machine.files, path, file, before, latest);
       if (former === false) return this.logUnagreed();
       if (former !== undefined) this.init.log.info("daemon.configuration.written", { path, former });
     }

@@ -62,6 +62,11 @@ export function settingsOf(text: string): Settings | undefined {
   return isMapping(value) ? value : undefined;
 }
 
+export function hasNewSecret(before: string, after: string): boolean {
+  const known = readYaml(before).secrets;
+  return [...readYaml(after).secrets].some((secret) => !known.has(secret));
+}
+
 export function isMapping(value: unknown): value is Settings {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
