@@ -39,7 +39,9 @@ export function saveTimes(jobs, outcomeOf) {
  */
 export function slownessOf(jobs, outcomeOf) {
   const times = readTimes();
-  const measured = jobs.filter((job) => times.has(job.name) && outcomeOf(job)?.cpuSeconds);
+  const measured = jobs.filter(
+    (job) => times.has(job.name) && outcomeOf(job)?.state === "green" && outcomeOf(job).cpuSeconds,
+  );
   const total = (timesOf) => measured.reduce((sum, job) => sum + timesOf(job).cpuSeconds, 0);
   return measured.length === 0 ? 1 : Math.max(1, total(outcomeOf) / total(({ name }) => times.get(name)));
 }

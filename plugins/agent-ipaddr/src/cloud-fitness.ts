@@ -46,16 +46,17 @@ export class CloudFitness {
     const { reason, untilMs = -Infinity } = this.#results.get(address) ?? {};
     if (this.init.clock.nowMs() < untilMs) return reason;
     this.#results.set(address, { reason, untilMs: this.init.clock.nowMs() + HOLDS_MS.good });
-    void this.#renew(address, reason);
+    void this.#renew(address);
     return reason;
   }
 
   /** When an API comes back, the serving node must find that out first, or its group would leave. So it takes two successes to end an obstacle. */
-  async #renew(address: string, before: string | undefined): Promise<void> {
+  async #renew(address: string): Promise<void> {
     const outdated = this.#results.get(address);
     const reason = await this.#ask(address);
     const isOvertaken = this.#results.get(address) !== outdated;
     if (isOvertaken) return;
+    const before = outdated?.reason;
     const isFirstSuccess = reason === undefined && before !== undefined && !this.#recovering.has(address);
     this.note(address, isFirstSuccess ? before : reason);
     if (isFirstSuccess) this.#recovering.add(address);

@@ -43,6 +43,7 @@ it("starts nothing beside a lab that needs the whole machine", async () => {
 
 it("takes a machine for as much slower as its jobs have needed more processor time, and never for faster", () => {
   const jobs = [{ name: "lint" }, { name: "a new job" }];
-  const after = (cpuSeconds?: number) => slownessOf(jobs, () => ({ cpuSeconds }));
+  const after = (cpuSeconds?: number, state = "green") => slownessOf(jobs, () => ({ cpuSeconds, state }));
+  expect(after(2000, "red")).toBe(1);
   expect([after(undefined), after(0.01), after(2000) / after(1000)]).toEqual([1, 1, 2]);
 });
