@@ -417,6 +417,10 @@ export interface PolicyView {
   /** What the cluster is waiting for, or why it is stable, as a sentence. */
   readonly why: string;
   readonly groups: readonly GroupView[];
+  /** The groups that one node has offered or released to another, which has not started them yet. Absent: none. */
+  readonly handovers?: readonly string[];
+  /** The groups that go on serving while their node tries a change of their resources. Absent: none. */
+  readonly trials?: readonly string[];
   /** Nodes that must be fenced and have not been fenced yet. Absent: none. */
   readonly fencing?: readonly FenceCaseView[];
   /** Of every node, this one first. Absent: no fence ends in the watchdog. */

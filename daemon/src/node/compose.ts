@@ -202,6 +202,21 @@ function placesOf({ stateDirectory, runDirectory, logFiles }: ComposeOptions): r
 
 const MOVES: readonly OperatorRequest["kind"][] = ["standby", "takeover", "move", "cleanup", "record"];
 
+async function prepareMove(
+  machine: Machine,
+  cluster: Cluster,
+  request: OperatorRequest,
+  steps: ClusterHandle["beforeMoves"],
+): Promise<void> {
+  const { groups, trials } = cluster.view();
+  if (trials !== undefined) {
+    const { awaitTrials } = await import("./reconfigure/moves-and-changes.js");
+    await awaitTrials(machine.clock, request, () => cluster.view());
+  }
+  const hasObstacles = groups.some(({ obstacles }) => obstacles !== undefined);
+  await Promise.all([...steps].map((prepare) => prepare(request, hasObstacles)));
+}
+
 function handleOf(
   machine: Machine,
   cluster: Cluster,
@@ -225,10 +240,7 @@ function handleOf(
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look(options?.anew)),
     request: async (request) => {
       if (request.kind === "stop") companions.leaving();
-      if (MOVES.includes(request.kind)) {
-        const hasObstacles = cluster.view().groups.some(({ obstacles }) => obstacles !== undefined);
-        await Promise.all([...beforeMoves].map((prepare) => prepare(request, hasObstacles)));
-      }
+      if (MOVES.includes(request.kind)) await prepareMove(machine, cluster, request, beforeMoves);
       return cluster.request(request);
     },
     fencing: cluster.fencing,

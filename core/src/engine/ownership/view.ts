@@ -46,10 +46,22 @@ export function viewOf(
       ? calm
       : `${waiting.spec.key}: ${waiting.waiting?.text}`;
   const deaf = world.peers.filter((peer) => isLive(peer) && (peer.deafFromMs ?? Infinity) <= world.nowMs);
+  const views = groups.map((group) => groupView(group, reports, world));
+  const keysOf = (matches: (group: GroupClaim, view: GroupView | undefined) => boolean): string[] =>
+    groups.filter((group, at) => matches(group, views[at])).map(({ spec }) => spec.key);
+  const handovers = keysOf((group, view) => isHandedOver(group, view?.servedBy, world));
+  const trials = keysOf(
+    (group, view) =>
+      isChanging(group, reports, world) &&
+      !isMaintained(group) &&
+      (view?.state === "started" || view?.servedBy === group.claim.owner),
+  );
   return {
     stable: unrest === undefined,
     why: unrest ?? rest,
-    groups: groups.map((group) => groupView(group, reports, world)),
+    groups: views,
+    ...(handovers.length > 0 && { handovers }),
+    ...(trials.length > 0 && { trials }),
     isolation,
     ...(deaf.length > 0 && { unheardBy: deaf.map(({ name }) => name) }),
   };
@@ -95,14 +107,26 @@ function firstUnrest(
     }
     const { owner = "" } = group.claim;
     const runs = stateOn(group.claim.owner, group, reports, world);
-    const isChanging =
-      owner === world.self ? group.runner.keepsServing() : isAmong(key, reports.get(owner)?.serves);
-    if (isChanging && !isMaintained(group)) return `${key} is about to change on ${owner}`;
+    if (isChanging(group, reports, world) && !isMaintained(group))
+      return `${key} is about to change on ${owner}`;
     const hasFailed = reports.get(owner)?.groups.get(key)?.failed === true;
     if (runs !== "started" && group.waiting === undefined && !hasFailed && !isMaintained(group))
       return `${key} is about to start on ${group.claim.owner}`;
   }
   return undefined;
+}
+
+function isChanging(
+  { claim: { owner = "" }, runner, spec }: GroupClaim,
+  reports: Reports,
+  world: World,
+): boolean {
+  return owner === world.self ? runner.keepsServing() : isAmong(spec.key, reports.get(owner)?.serves);
+}
+
+function isHandedOver(group: GroupClaim, servedBy: string | undefined, { peers }: World): boolean {
+  const isReleased = servedBy !== undefined && servedBy !== group.claim.owner;
+  return isReleased || (group.invites() ?? invitedBy(peers, group.spec.key)) !== undefined;
 }
 
 function invitedBy(peers: readonly Peer[], key: string): string | undefined {

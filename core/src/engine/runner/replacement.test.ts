@@ -30,6 +30,35 @@ function change(group: PlacedGroup, names: readonly string[], forMs = 0): readon
   return remedies(group.asked.slice(from));
 }
 
+describe("a new service during a handover", () => {
+  const [BEFORE, AFTER] = [
+    ["ip", "cache", "nginx"],
+    ["ip", "cache2", "cache", "nginx"],
+  ];
+
+  it("is prepared before those after it, although one of them was being prepared", () => {
+    const group = new PlacedGroup(BEFORE.slice(1).map(member));
+    group.runner.tick(0);
+    group.settle();
+    group.runner.enter("preparing", "alpha", Infinity, 0);
+    expect(group.pending()).toEqual(["warm cache"]);
+    expect(change(group, AFTER.slice(1))).toEqual(["stop cache", "warm cache2", "warm cache", "warm nginx"]);
+    expect(group.runner.handover.isPrepared()).toBe(true);
+  });
+
+  it("does not stop those that serve the last connections", () => {
+    const group = serving(BEFORE);
+    group.runner.enter("released", "bravo", Infinity, 0);
+    group.runner.want("stop", 0);
+    group.settle();
+    expect(change(group, AFTER)).toEqual([]);
+    group.runner.enter("stopping", "bravo", Infinity, 0);
+    group.settle();
+    expect(remedies(group.asked).slice(-3)).toEqual(["stop nginx", "stop cache", "stop ip"]);
+    expect(group.runner.resources().map(({ name }) => name)).toEqual(AFTER);
+  });
+});
+
 describe("a new service before those that may run on two nodes", () => {
   const BEFORE = ["ip", "db", "cache", "nginx"];
 

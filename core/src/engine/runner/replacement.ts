@@ -73,14 +73,19 @@ export class Replacement {
     this.next = new Set(next);
     const replaced = this.members.filter((member) => this.replaces(member));
     this.removed = replaced.filter(({ name }) => !resources.some((spec) => spec.name === name));
-    for (const member of replaced) {
-      member.name = former[member.name] ?? member.name;
-      const mayRun = member.warmed || member.isIdle || member.beside !== undefined;
-      if (mayRun && member.state === "stopped") member.state = "stopping";
-    }
+    for (const member of replaced) member.name = former[member.name] ?? member.name;
+    this.stopUnserving();
     if (replaced.length > 0 || kept.size < resources.length) return true;
     this.complete();
     return false;
+  }
+
+  /** A replaced resource must stop also if it runs without serving the group. */
+  stopUnserving(): void {
+    for (const member of this.members) {
+      const mayRun = member.warmed || member.isIdle || member.beside !== undefined;
+      if (mayRun && member.state === "stopped" && this.replaces(member)) member.state = "stopping";
+    }
   }
 
   isUnderWay(): boolean {
@@ -124,7 +129,7 @@ export class Replacement {
     this.trials.endAll(this.next ?? this.members, nowMs);
   }
 
-  /** All that run, if the change leaves them as they are, and adds services only before those that may run on two nodes. Otherwise none. */
+  /** All that run or drain, if the change leaves them as they are, and adds services only before those that may run on two nodes. Otherwise none. */
   private toSpare(
     resources: readonly GroupMember[],
     isSame: (member: Member, spec: GroupMember) => boolean,
@@ -134,7 +139,9 @@ export class Replacement {
     const running = this.members.filter(
       (one) => !this.trials.isAdded(one) && (specs.has(one.name) || !one.isAddress),
     );
-    if (!this.shouldRun() || !running.every((member) => member.isStarted())) return [];
+    const serves = (member: Member): boolean =>
+      this.shouldRun() ? member.isStarted() : member.isIdle && !member.prepared;
+    if (!running.every(serves)) return [];
     let [found, followsNew] = [0, false];
     for (const spec of resources) {
       const member = running[found];

@@ -196,7 +196,7 @@ export class Runner {
     this.promotion.rename(former);
     if (this.init.promotable === true) this.promotion.enable(group);
     if (!this.replacement.plan(resources, former, nowMs)) return;
-    this.operation.cancel(["start", "monitor", "warm", "preheat"], (member) =>
+    this.operation.cancel(["start", "monitor", "warm", "preheat", "prepare"], (member) =>
       this.replacement.replaces(member),
     );
     // The change may have repaired something, so a resource that is held down is retried. No resource has an empty name: the failure counts stay.

@@ -30,6 +30,8 @@ export class Sequence {
 
   /** The next step while the group should be stopped. */
   down(): NextStep {
+    // A change may have cancelled a preparation.
+    if (this.init.handover.isIn("preparing")) this.init.replacement.stopUnserving();
     return this.nextDown(() => true) ?? this.init.handover.next() ?? this.init.standby.next();
   }
 

@@ -31,7 +31,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--no-undo", "keep the change even if a group that was served is not served with it")
     .option(
       "--force",
-      "go on although the file has no groups, a node does not answer at its new address, or deadtime is too short for a new daemon to adopt the groups",
+      "go on although the file has no groups, a changed group is being moved, a node does not answer at its new address, or deadtime is too short for a new daemon to adopt the groups",
     )
     .addOption(runDir())
     .addOption(timeout())

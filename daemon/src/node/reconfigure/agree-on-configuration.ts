@@ -211,6 +211,14 @@ export class Agreement {
     const base = failure?.isFormer === true ? (record?.configuration ?? "") : examined.base;
     const { recorded = { text }, author, force } = examined;
     const commit = async (checked: JointResult): Promise<Agreed> => {
+      const { awaitHandovers } = await import("./moves-and-changes.js");
+      const waiting = force === true ? [] : change.groups;
+      const moving = await awaitHandovers(this.machine.clock, waiting, () => handle.status().policy, signal);
+      if (moving !== undefined)
+        return {
+          ok: false,
+          reason: `nothing was changed, because ${moving} is still being moved; try again`,
+        };
       if (stop !== undefined && base !== (this.follower.recorded()?.text ?? "")) return OVERTAKEN;
       const stopped = (await stop?.()) ?? {};
       if ("ok" in stopped) return stopped;

@@ -17,12 +17,15 @@ export function installScript(
   name: string,
   failing: readonly string[] = [],
   port = 8080,
+  startMs = 0,
 ): void {
   const [{ systemd }, unit] = [machine, `${name}d.service`];
   if (!systemd.units.has(unit)) machine.installService(`${name}d`, port);
-  machine.installProgram(`${FOLDER}/${name}`, async ({ launch }, args) => {
+  machine.installProgram(`${FOLDER}/${name}`, async ({ launch, ports: { clock } }, args) => {
     const action = args.at(-1) as "start" | "stop" | "status";
     if (failing.includes(action)) return (launch.err("no licence"), 1);
+    if (action === "start" && startMs > 0 && !systemd.mainProcess(unit))
+      await new Promise<void>((resolve) => clock.wakeAt(clock.nowMs() + startMs, resolve));
     return (await (action === "status" ? systemd.mainProcess(unit) : systemd[action](unit))) ? 0 : 3;
   });
 }

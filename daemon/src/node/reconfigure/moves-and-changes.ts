@@ -1,0 +1,41 @@
+// The handover of a group and the trial of its new resources take turns. Each keeps the group served, but together they would not: the next node
+// cannot prepare the group behind a resource that may not work.
+import type { Clock, OperatorRequest, PolicyView } from "@systole/core/ports";
+import { pause, timeLimit } from "../../kit/time.js";
+import type { GroupChange } from "./group-changes.js";
+
+const LOOK_EVERY_MS = 100;
+/** @limit Resources: Time for which `move`, `ban`, `clear` and `standby` wait for the trial of a change. The command goes on. */
+const TRIAL_MS = 30_000;
+
+/** Returns a changed group that is still being handed over when `signal` aborts. */
+export async function awaitHandovers(
+  clock: Clock,
+  changes: readonly GroupChange[],
+  view: () => PolicyView,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const touched = changes
+    .filter(({ kind, stops, starts }) => kind === "changed" && stops.length + starts.length > 0)
+    .map(({ group, before = group }) => before);
+  const moving = (): string | undefined => view().handovers?.find((group) => touched.includes(group));
+  while (moving() !== undefined && !signal.aborted) await pause(clock, LOOK_EVERY_MS, signal);
+  return moving();
+}
+
+export async function awaitTrials(
+  clock: Clock,
+  request: OperatorRequest,
+  view: () => PolicyView,
+): Promise<void> {
+  const limit = timeLimit(clock, TRIAL_MS);
+  while (view().trials?.some((group) => mayMove(request, group)) === true && !limit.aborted)
+    await pause(clock, LOOK_EVERY_MS, limit);
+}
+
+function mayMove(request: OperatorRequest, group: string): boolean {
+  const asked = request.kind === "record" ? request.change : request;
+  if (asked.kind === "wish") return asked.wish.group === group;
+  if (asked.kind === "move" || asked.kind === "clear") return (asked.group ?? group) === group;
+  return ["standby", "takeover", "mode"].includes(asked.kind);
+}

@@ -1,0 +1,69 @@
+// A new service that does not start costs no request, whether it is applied just before a slow move, or in any of its stages.
+import { expect, it } from "vitest";
+import { expectNoLoss } from "./client.js";
+import { joined } from "./clusters.js";
+import { installScript } from "./machine/scripts.js";
+import { set } from "./operator.js";
+import { ADDRESS } from "./simulated-daemons.js";
+
+const START_MS = 8000;
+const DRAIN_MS = 3000;
+const UNDONE = { code: 1, err: expect.stringContaining("the change was undone") };
+const web = (...services: string[]) => ({
+  groups: { web: { resources: [`${ADDRESS}/24`, ...services, "nginx"] } },
+  resources: { shop: { agent: "heartbeat:shop", handover: true } },
+});
+
+async function serving() {
+  const site = await joined(3, (one) => {
+    installScript(one, "shop", [], 8080, START_MS);
+    installScript(one, "flawed", ["start"], 8081);
+  });
+  await set(site.alpha, web("shop")).must("apply");
+  await site.servedBy("alpha");
+  expectNoLoss(site.cluster, "alpha", "charlie");
+  return site;
+}
+
+it.each([
+  ["alpha", 500],
+  ["bravo", 4000],
+  ["charlie", 4000],
+  ...[-600, -300, 0, 300].map((ms) => ["bravo", START_MS + ms] as const),
+] as const)("undoes a change on %s, %i ms after the move has begun", async (name, ms) => {
+  const { cluster, charlie } = await serving();
+  const moved = charlie.must("move web charlie");
+  await cluster.pass(ms);
+  const applied = await set(cluster[name], web("flawed", "shop")).systole("apply");
+  expect(applied).toMatchObject(UNDONE);
+  await moved;
+  await cluster.pass(DRAIN_MS);
+});
+
+it.each([
+  ["charlie", "move web charlie"],
+  ["bravo", "ban web alpha"],
+  ["alpha", "node standby"],
+] as const)("undoes a change before %s carries out `%s`", async (name, command) => {
+  const { cluster, bravo } = await serving();
+  await bravo.must("ban web bravo");
+  const changes = () => cluster.events("daemon.reconfigured").length;
+  const before = changes();
+  const applied = set(bravo, web("flawed", "shop")).systole("apply");
+  await cluster.until(() => changes() > before);
+  await cluster[name].must(command);
+  expect(await applied).toMatchObject(UNDONE);
+  await cluster.pass(DRAIN_MS);
+});
+
+it("changes nothing if the move outlasts the command", async () => {
+  const { cluster, alpha, bravo, charlie } = await serving();
+  const moved = charlie.must("move web charlie");
+  await cluster.pass(500);
+  const history = await alpha.must("config history");
+  const { err } = await set(bravo, web("flawed", "shop")).systole("apply --timeout 3");
+  await moved;
+  await cluster.pass(20_000);
+  expect(err).toContain("charlie prepares to take it over");
+  expect(await alpha.must("config history")).toBe(history);
+});
