@@ -78,6 +78,8 @@ async function measureDetection({ cluster, dice, tell }: Stage): Promise<void> {
 
 async function failComponents({ cluster, dice, tell }: Stage): Promise<void> {
   const name = dice.one(NAMES);
+  // The class before this one may just have started the daemon.
+  await cluster.lab.until("a guard", async () => (await guardOf(cluster, name)) !== undefined);
   const before = await guardOf(cluster, name);
   expect(before).toBeGreaterThan(0);
   await cluster.lab.node(name).host.must(["kill", "-9", String(before)]);
