@@ -122,7 +122,7 @@ export class Forecaster {
 
   private *outcome(
     asked: readonly Loss[],
-    { noService, noStarts, outcasts, whyNoRecord }: Prospects,
+    { noService, noStarts, outcasts, whyNoRecord, lostHolder }: Prospects,
   ): Work<readonly GroupForecast[]> {
     const { record, placer } = this.picture;
     const losses = [...asked, ...outcasts.map((name) => ({ how: "stopped", name }) as const)];
@@ -159,7 +159,8 @@ export class Forecaster {
         ) ??
         (nodes.length === 0
           ? (unplaced ?? noStartOn.get(all[0] ?? "") ?? inMaintenance(all))
-          : this.unheard({ group, servedBy, nodes }, needs.map(forecastOf)));
+          : (this.unheard({ group, servedBy, nodes }, needs.map(forecastOf)) ??
+            (nodes.every((node) => isHeld(record, group, node)) ? notRestarted(lostHolder) : undefined)));
       const forecast = { group, servedBy, nodes: hindrance ? [] : nodes, hindrance, mayLose: lost?.mayLose };
       forecasts.set(group, forecast);
       return forecast;
@@ -236,6 +237,11 @@ function unmet(needs: readonly GroupForecast[], stays: boolean): Hindrance | und
 
 function inMaintenance(nodes: readonly string[]): Hindrance {
   return { cause: "placement", why: `nothing is started on ${nodes.join(", ")} in maintenance` };
+}
+
+function notRestarted(lostHolder: string | undefined): Hindrance | undefined {
+  const why = `it may stop until the lease of ${lostHolder} has ended, and nothing is started in maintenance`;
+  return lostHolder === undefined ? undefined : { cause: "uncertain", why };
 }
 
 function endsCopy(loss: Loss, group: string): boolean {

@@ -44,6 +44,8 @@ interface Permissions {
   /** Set if no further group could start. */
   readonly noStart: Hindrance | undefined;
   readonly whyNoRecord: string | undefined;
+  /** The holder of the lease, if it is among the losses. All groups may stop until a survivor has the lease. */
+  readonly lostHolder?: string | undefined;
   readonly needsLease: boolean;
 }
 
@@ -74,7 +76,7 @@ export function prospectsOf(
 ): readonly Prospects[] {
   const gone = goneAfter(losses);
   const left = standpoints.filter(({ node }) => !gone.includes(node));
-  const holder = left.find(({ node, leaseHolder }) => leaseHolder === node)?.node;
+  const holder = holderAmong(left);
   const askers = left.filter(
     (one) => permissionsOf({ ...rules, ...one, winner: undefined }, losses).needsLease,
   );
@@ -92,6 +94,10 @@ export function prospectsOf(
   return [...all, ...fenced.map((one) => ({ ...one, outcasts: [...one.outcasts, ...victims] }))];
 }
 
+function holderAmong(standpoints: readonly Standpoint[]): string | undefined {
+  return standpoints.find(({ node, leaseHolder }) => leaseHolder === node)?.node;
+}
+
 function prospectsWith(
   winner: string | undefined,
   rules: QuorumRules,
@@ -100,10 +106,15 @@ function prospectsWith(
 ): readonly Prospects[] {
   const gone = goneAfter(losses);
   const reachOf = ({ present }: Standpoint): number => present.filter((name) => !gone.includes(name)).length;
+  // A node whose last question was not answered does not know the holder.
+  const holder = holderAmong(standpoints);
   const survivors = standpoints
     .filter(({ node }) => !gone.includes(node))
     .toSorted((one, other) => reachOf(other) - reachOf(one))
-    .map((one) => ({ ...one, ...permissionsOf({ ...rules, ...one, winner }, losses) }));
+    .map((one) => ({
+      ...one,
+      ...permissionsOf({ ...rules, ...one, leaseHolder: one.leaseHolder ?? holder, winner }, losses),
+    }));
   // As in `coordinatorOf`.
   const coordinator = survivors.find(({ noService }) => noService === undefined);
   if (coordinator === undefined) {
@@ -121,6 +132,7 @@ function prospectsWith(
     return {
       noService: undefined,
       whyNoRecord: head.whyNoRecord,
+      lostHolder: head.lostHolder,
       outcasts: survivors.flatMap((one) => (side.includes(one) ? [] : one.node)),
       noStarts: side.flatMap(({ node, noStart = head.noStart }) =>
         noStart ? [[node, noStart] as const] : [],
@@ -153,20 +165,22 @@ function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
   );
   // The others are without a quorum until that lease has ended, and must then catch up with the record.
   const isStranded = noRecord !== undefined && lost.includes(side.leaseHolder ?? "");
+  const needsLease = isLease && sight !== "all";
   // A holder that stops gives the lease back, but the others may be refused before that.
+  const lostHolder = needsLease
+    ? namesOf(losses, "lost", "stopped").find((name) => name === side.leaseHolder)
+    : undefined;
   const mayStrand: Hindrance | undefined =
-    noRecord !== undefined &&
-    isLease &&
-    sight !== "all" &&
-    namesOf(losses, "stopped").includes(side.leaseHolder ?? "")
-      ? { cause: "uncertain", why: `${side.leaseHolder} has the lease, and ${noRecord}` }
+    noRecord !== undefined && lostHolder !== undefined
+      ? { cause: "uncertain", why: `${lostHolder} has the lease, and ${noRecord}` }
       : undefined;
   const noQuorum = { cause: "quorum", why: isStranded ? noRecord : why } as const;
   return {
     noService: left.length === 0 ? NO_NODE : row.serve === "no" || isStranded ? noQuorum : mayStrand,
     noStart: row.take === "no" ? noQuorum : unfenced(side, lost, deleted),
     whyNoRecord: noRecord,
-    needsLease: isLease && sight !== "all",
+    lostHolder,
+    needsLease,
   };
 }
 

@@ -14,6 +14,7 @@ it.each([
   [1_159_019_414, "an election waits for no copy that a cut keeps from starting"],
   [231_098_489, "the last copy stops while the agents are asked"],
   [1_144_342_667, "the holder of the lease stops, and the record cannot be written"],
+  [789_139_324, "the holder of the lease stops, and a group is in maintenance"],
   [615_244_649, "a group needs one that runs with an obstacle"],
   [500_044, "a node does not hear the node of a group that it needs"],
   [500_312, "a new voter was never heard"],
