@@ -172,6 +172,15 @@ describe("a file that every user can read", () => {
       expect(modeOf("")).toBe(mode);
     });
   });
+
+  it.each([
+    ["port: 5432", 0o644],
+    ["passwd: Hunter2", 0o600],
+  ])("gets the mode that the parameter `%s` needs", async (parameter, mode) => {
+    chmodSync(running.path, 0o644);
+    await running.editFile((text) => text.replace("drain: 5s", parameter));
+    expect(modeOf("")).toBe(mode);
+  });
 });
 
 it("leaves the parsing of a long agreed text to the process that examines it", async () => {
