@@ -18,9 +18,12 @@ export async function awaitHandovers(
   const touched = changes
     .filter(({ kind, stops, starts }) => kind === "changed" && stops.length + starts.length > 0)
     .map(({ group, before = group }) => before);
-  const moving = (): string | undefined => view().handovers?.find((group) => touched.includes(group));
-  while (moving() !== undefined && !signal.aborted) await pause(clock, LOOK_EVERY_MS, signal);
-  return moving();
+  if (touched.length === 0) return undefined;
+  for (;;) {
+    const moving = view().handovers?.find((group) => touched.includes(group));
+    if (moving === undefined || signal.aborted) return moving;
+    await pause(clock, LOOK_EVERY_MS, signal);
+  }
 }
 
 export async function awaitTrials(
