@@ -202,19 +202,32 @@ function placesOf({ stateDirectory, runDirectory, logFiles }: ComposeOptions): r
 
 const MOVES: readonly OperatorRequest["kind"][] = ["standby", "takeover", "move", "cleanup", "record"];
 
+async function trialsBefore({ clock }: Machine, cluster: Cluster, request: OperatorRequest): Promise<void> {
+  if (cluster.view().trials === undefined) return;
+  const { awaitTrials } = await import("./reconfigure/moves-and-changes.js");
+  await awaitTrials(clock, request, () => cluster.view());
+}
+
 async function prepareMove(
   machine: Machine,
   cluster: Cluster,
   request: OperatorRequest,
   steps: ClusterHandle["beforeMoves"],
 ): Promise<void> {
-  const { groups, trials } = cluster.view();
-  if (trials !== undefined) {
-    const { awaitTrials } = await import("./reconfigure/moves-and-changes.js");
-    await awaitTrials(machine.clock, request, () => cluster.view());
-  }
-  const hasObstacles = groups.some(({ obstacles }) => obstacles !== undefined);
+  await trialsBefore(machine, cluster, request);
+  const hasObstacles = cluster.view().groups.some(({ obstacles }) => obstacles !== undefined);
   await Promise.all([...steps].map((prepare) => prepare(request, hasObstacles)));
+}
+
+async function leave(
+  machine: Machine,
+  cluster: Cluster,
+  companions: Companions,
+): ReturnType<Cluster["request"]> {
+  companions.leaving();
+  // No error may prevent a stop.
+  await trialsBefore(machine, cluster, { kind: "stop" }).catch(() => undefined);
+  return cluster.request({ kind: "stop" });
 }
 
 function handleOf(
@@ -227,6 +240,7 @@ function handleOf(
 ): ClusterHandle {
   let leaving: Promise<unknown> | undefined;
   const done = endOf(cluster, companions);
+
   const problemSources: ClusterHandle["problemSources"] = new Set();
   const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   return {
@@ -239,7 +253,7 @@ function handleOf(
     setObstacles: (reasons) => cluster.setObstacles(reasons),
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look(options?.anew)),
     request: async (request) => {
-      if (request.kind === "stop") companions.leaving();
+      if (request.kind === "stop") return leave(machine, cluster, companions);
       if (MOVES.includes(request.kind)) await prepareMove(machine, cluster, request, beforeMoves);
       return cluster.request(request);
     },
@@ -267,8 +281,7 @@ function handleOf(
     changeKeys: (request) => cluster.changeKeys(request),
     depart: (how) => cluster.depart(how),
     stop: async () => {
-      companions.leaving();
-      leaving ??= cluster.request({ kind: "stop" });
+      leaving ??= leave(machine, cluster, companions);
       await leaving;
       await done;
     },

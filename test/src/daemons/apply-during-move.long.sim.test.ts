@@ -44,6 +44,8 @@ it.each([
   ["charlie", "move web charlie"],
   ["bravo", "ban web alpha"],
   ["alpha", "node standby"],
+  ["charlie", "move nginx charlie"],
+  ["alpha", "stop"],
 ] as const)("undoes a change before %s carries out `%s`", async (name, command) => {
   const { cluster, bravo } = await serving();
   await bravo.must("ban web bravo");

@@ -23,6 +23,7 @@ import type { ResourceYaml } from "./systole-yaml/resource-schema.js";
 import type { SystoleYaml } from "./systole-yaml/schema.js";
 import { addressesOf } from "./systole-yaml/settings-from-yaml.js";
 
+/** @limit Resources: Time for which a command waits for a move, even with a longer `--timeout`. The command fails, and says whether the move may still happen. */
 const REQUEST_TIMEOUT_MS = 120_000;
 /** heartbeat gives a watchdog the dead time and a little more, in whole seconds. */
 const WATCHDOG_MARGIN_MS = 10;

@@ -5,8 +5,9 @@ import { pause, timeLimit } from "../../kit/time.js";
 import type { GroupChange } from "./group-changes.js";
 
 const LOOK_EVERY_MS = 100;
-/** @limit Resources: Time for which `move`, `ban`, `clear` and `standby` wait for the trial of a change. The command goes on. */
+/** @limit Resources: Time for which `move`, `ban`, `clear`, `standby` and `stop` wait for the trial of a change. The command goes on. */
 const TRIAL_MS = 30_000;
+const MOVING = ["move", "wish", "revoke", "clear", "mode", "standby", "takeover", "stop"];
 
 /** Returns a changed group that is still being handed over when `signal` aborts. */
 export async function awaitHandovers(
@@ -26,19 +27,13 @@ export async function awaitHandovers(
   }
 }
 
+/** Waits for all groups, whichever the request names: rules can take others along. */
 export async function awaitTrials(
   clock: Clock,
   request: OperatorRequest,
   view: () => PolicyView,
 ): Promise<void> {
+  if (!MOVING.includes((request.kind === "record" ? request.change : request).kind)) return;
   const limit = timeLimit(clock, TRIAL_MS);
-  while (view().trials?.some((group) => mayMove(request, group)) === true && !limit.aborted)
-    await pause(clock, LOOK_EVERY_MS, limit);
-}
-
-function mayMove(request: OperatorRequest, group: string): boolean {
-  const asked = request.kind === "record" ? request.change : request;
-  if (asked.kind === "wish") return asked.wish.group === group;
-  if (asked.kind === "move" || asked.kind === "clear") return (asked.group ?? group) === group;
-  return ["standby", "takeover", "mode"].includes(asked.kind);
+  while (view().trials !== undefined && !limit.aborted) await pause(clock, LOOK_EVERY_MS, limit);
 }
