@@ -202,19 +202,16 @@ function placesOf({ stateDirectory, runDirectory, logFiles }: ComposeOptions): r
 
 const MOVES: readonly OperatorRequest["kind"][] = ["standby", "takeover", "move", "cleanup", "record"];
 
-async function trialsBefore({ clock }: Machine, cluster: Cluster, request: OperatorRequest): Promise<void> {
-  if (cluster.view().trials === undefined) return;
-  const { awaitTrials } = await import("./reconfigure/moves-and-changes.js");
-  await awaitTrials(clock, request, () => cluster.view());
-}
-
 async function prepareMove(
   machine: Machine,
   cluster: Cluster,
   request: OperatorRequest,
   steps: ClusterHandle["beforeMoves"],
 ): Promise<void> {
-  await trialsBefore(machine, cluster, request);
+  if (cluster.view().trials !== undefined) {
+    const { awaitTrials } = await import("./reconfigure/moves-and-changes.js");
+    await awaitTrials(machine.clock, request, () => cluster.view());
+  }
   const hasObstacles = cluster.view().groups.some(({ obstacles }) => obstacles !== undefined);
   await Promise.all([...steps].map((prepare) => prepare(request, hasObstacles)));
 }
@@ -223,10 +220,11 @@ async function leave(
   machine: Machine,
   cluster: Cluster,
   companions: Companions,
+  steps: ClusterHandle["beforeMoves"],
 ): ReturnType<Cluster["request"]> {
   companions.leaving();
   // No error may prevent a stop.
-  await trialsBefore(machine, cluster, { kind: "stop" }).catch(() => undefined);
+  await prepareMove(machine, cluster, { kind: "stop" }, steps).catch(() => undefined);
   return cluster.request({ kind: "stop" });
 }
 
@@ -253,7 +251,7 @@ function handleOf(
     setObstacles: (reasons) => cluster.setObstacles(reasons),
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look(options?.anew)),
     request: async (request) => {
-      if (request.kind === "stop") return leave(machine, cluster, companions);
+      if (request.kind === "stop") return leave(machine, cluster, companions, beforeMoves);
       if (MOVES.includes(request.kind)) await prepareMove(machine, cluster, request, beforeMoves);
       return cluster.request(request);
     },
@@ -281,7 +279,7 @@ function handleOf(
     changeKeys: (request) => cluster.changeKeys(request),
     depart: (how) => cluster.depart(how),
     stop: async () => {
-      leaving ??= leave(machine, cluster, companions);
+      leaving ??= leave(machine, cluster, companions, beforeMoves);
       await leaving;
       await done;
     },

@@ -1,4 +1,5 @@
 // A new service that does not start costs no request, whether it is applied just before a slow move, or in any of its stages.
+// It is undone even if its command or its daemon ends.
 import { expect, it } from "vitest";
 import { expectNoLoss } from "./client.js";
 import { joined } from "./clusters.js";
@@ -14,14 +15,14 @@ const web = (...services: string[]) => ({
   resources: { shop: { agent: "heartbeat:shop", handover: true } },
 });
 
-async function serving() {
+async function serving(servers = ["alpha", "charlie"]) {
   const site = await joined(3, (one) => {
     installScript(one, "shop", [], 8080, START_MS);
     installScript(one, "flawed", ["start"], 8081);
   });
   await set(site.alpha, web("shop")).must("apply");
   await site.servedBy("alpha");
-  expectNoLoss(site.cluster, "alpha", "charlie");
+  expectNoLoss(site.cluster, ...servers);
   return site;
 }
 
@@ -68,4 +69,37 @@ it("changes nothing if the move outlasts the command", async () => {
   await cluster.pass(20_000);
   expect(err).toContain("charlie prepares to take it over");
   expect(await alpha.must("config history")).toBe(history);
+});
+
+it.each(
+  ["stop", "restart-daemon"].flatMap((command) =>
+    (["alpha", "bravo"] as const).flatMap((name) => [0, 300].map((ms) => [command, name, ms] as const)),
+  ),
+)("undoes a change before `%s` ends the daemon of %s, which got it %i ms ago", async (command, name, ms) => {
+  const { cluster, charlie } = await serving([]);
+  const requests = () => cluster.events("operator.requested").length;
+  const before = requests();
+  const applied = set(cluster[name], web("flawed", "shop")).systole("apply");
+  await cluster.until(() => requests() > before);
+  await cluster.pass(ms);
+  await cluster[name].systole(command);
+  expect(await applied).toMatchObject({ code: 1 });
+  await cluster.pass(20_000);
+  expect((await charlie.systole("status")).out).not.toContain("flawed");
+});
+
+it.each([0.001, 0.1, 1])("undoes a change although the command has given up after %d s", async (seconds) => {
+  const { cluster, bravo, charlie } = await serving(["alpha"]);
+  await set(bravo, web("flawed", "shop")).systole(`apply --timeout ${seconds}`);
+  await cluster.pass(20_000);
+  expect(cluster.events("daemon.configuration.undone")).toHaveLength(1);
+  expect((await charlie.systole("status")).out).not.toContain("flawed");
+});
+
+it("says that the outcome is unknown if the daemon stops before the change is at rest", async () => {
+  const { cluster, bravo } = await joined(3, (one) => installScript(one, "shop", [], 8080, 50_000));
+  const applied = set(bravo, web("shop")).systole("apply --no-undo");
+  await cluster.pass(2000);
+  await bravo.systole("stop");
+  expect(await applied).toMatchObject({ code: 124 });
 });

@@ -56,6 +56,8 @@ async function renewObstacles(
   request: OperatorRequest,
   hasObstacles: boolean,
 ): Promise<void> {
+  // A stop is never refused, so it does not wait for a renewal.
+  if (request.kind === "stop") return;
   const asksCloud = movesInCloud(request, model());
   // A status takes long with hundreds of addresses.
   if (!hasObstacles && !asksCloud) return;

@@ -51,7 +51,7 @@ export interface ClusterHandle {
   readonly spans: SpanRecorder;
   /** Each of these adds to the alerts of the status, on every node. They are asked for each status, so they only read memory, and do not call `status`. */
   readonly problemSources: Set<(status: ClusterStatus) => readonly Alert[]>;
-  /** A request that may move a group waits for each of these. They never reject. */
+  /** A request that may move a group, also a stop, waits for each of these. They never reject. */
   readonly beforeMoves: Set<(request: OperatorRequest, hasObstacles: boolean) => Promise<void>>;
   /** The results of the operations of services pass through each of these. One that rejects changes nothing. */
   readonly reviews: Set<Review>;

@@ -28,8 +28,12 @@ interface AgreementInit extends FollowerInit {
   readonly askState: AskState;
 }
 
-/** `unusable`: a node has failed on the change. */
-export type Agreed = Answer & { readonly unusable?: string };
+export interface Agreed extends Answer {
+  /** Why a node has failed on the change. */
+  readonly unusable?: string;
+  /** Of an answer that was cut short: the cluster is still recording the change, or carrying it out. */
+  readonly isPending?: () => boolean;
+}
 
 /** Stops the nodes that a change deletes, when all others have accepted it. Resolves to a refusal, or to more that is recorded. */
 export type StopDeleted = () => Promise<Answer | MemberChange>;
@@ -46,11 +50,12 @@ const OVERTAKEN: Answer = {
     "nothing was changed, because another configuration was applied meanwhile; run the command again, which keeps that change",
 };
 
-const NOT_AT_REST: Answer = {
-  ok: false,
-  reason: "the cluster has not come to rest with the change; see `systole status`",
-  mayStillHappen: true,
-};
+function notAtRest(answered: Promise<Answer>): Agreed {
+  let isPending = true;
+  void Promise.allSettled([answered]).then(() => (isPending = false));
+  const reason = "the cluster has not come to rest with the change; see `systole status`";
+  return { ok: false, reason, mayStillHappen: true, isPending: () => isPending };
+}
 
 const Crc = v.object({ method: v.literal("crc") });
 const Keys = v.object({ keys: v.array(v.unknown()) });
@@ -277,7 +282,7 @@ export class Agreement {
       signal,
     );
     // The reserved nodes would refuse a correction of a change that never comes to rest.
-    const answer = (await (members.join ? answered : unlessAborted(answered, signal))) ?? NOT_AT_REST;
+    const answer = (await (members.join ? answered : unlessAborted(answered, signal))) ?? notAtRest(answered);
     if (!answer.ok) return answer;
     // The file is brought up to date even if the record stays as it is.
     if (text === base && wasMerged === true) this.follower.followed = undefined;

@@ -36,6 +36,7 @@ function edited(name: string, text: string): ReturnType<Reloads["requests"]> {
     status: () => current,
     access: { watch: () => () => undefined, send: () => undefined },
     problemSources: new Set(),
+    beforeMoves: new Set(),
     reviews: new Set(),
     onRecord: () => undefined,
     onExpelled: () => undefined,

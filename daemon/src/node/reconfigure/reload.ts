@@ -32,7 +32,7 @@ import { MemberKeys } from "./member-keys.js";
 import { decodeRecorded } from "./recorded-text.js";
 import type { KeyReload } from "./reload-keys.js";
 import { type Proposal, type RunningConfiguration } from "./running-configuration.js";
-import { applyOrUndo, groupsAtRisk } from "./undo-change.js";
+import { groupsAtRisk, Watches } from "./undo-change.js";
 
 /** How often a node looks for keys and merges that it must record, and its pause after a merge was refused. */
 const UPKEEP_MS = 1000;
@@ -45,6 +45,7 @@ const UNDO_MS = 150_000;
 export class Reloads {
   private keys: KeyReload | undefined;
   private agreement: Agreement | undefined;
+  private readonly watches: Watches;
 
   /** `started`: the configuration that the daemon started with. */
   constructor(
@@ -52,7 +53,9 @@ export class Reloads {
     private readonly log: Logger,
     private readonly started: GoodConfig,
     readonly configuration: RunningConfiguration,
-  ) {}
+  ) {
+    this.watches = new Watches(machine.clock);
+  }
 
   /** Reads the configuration and the keys again. Never rejects. A part with errors stays as it was, and the answer gives the reason. */
   async all(handle: ClusterHandle): Promise<Answer> {
@@ -95,6 +98,7 @@ export class Reloads {
 
   /** Why a new daemon with the present files could not adopt the running groups. Undefined: it could. */
   async obstacleToRestart(ignoresEdits = false): Promise<string | undefined> {
+    await this.watches.ended();
     const { change } = await this.configuration.consider();
     if (change === undefined)
       return "the configuration has errors, so a new daemon would not start with it; `systole check` shows them";
@@ -120,6 +124,7 @@ export class Reloads {
     const agreement = this.agreementOf(handle, keys, services);
     const nodes = new NodeEdits(this.machine.clock, { handle, configuration, agreement, log, newcomer });
     this.agreement = agreement;
+    handle.beforeMoves.add(async ({ kind }) => (kind === "stop" ? this.watches.close() : undefined));
     if (agreement.isPossible) void this.upkeep(handle, agreement, nodes, keys, services);
     return {
       acceptsApply: () => agreement.isPossible,
@@ -217,8 +222,7 @@ export class Reloads {
       }
     };
     const isInForce = (): boolean => agreement.agreed === (proposal.recorded?.text ?? next.systoleYamlText);
-    const answer = await applyOrUndo(
-      this.machine.clock,
+    const answer = await this.watches.applyOrUndo(
       {
         view: () => handle.status().policy,
         apply,

@@ -1,7 +1,7 @@
 // Undoes an `apply` that has cost a group its service. The daemon does it, not the command, because the operator's connection may be among the losses.
 import { firstOnes, type ClusterModel, isSameData } from "@systole/core";
 import type { GroupView, Clock } from "@systole/core/ports";
-import { background, pause } from "../../kit/time.js";
+import { background, pause, timeLimit } from "../../kit/time.js";
 import type { Answer } from "../control/cluster-handle.js";
 import type { Agreed } from "./agree-on-configuration.js";
 import type { Change } from "./configuration-change.js";
@@ -10,6 +10,13 @@ const LOOK_EVERY_MS = 100;
 const ASK_EVERY_MS = 5000;
 /** @limit Resources: Time for which a failure undoes an `apply`. The change stays in force. */
 const LONGEST_WATCH_MS = 900_000;
+/** @limit Resources: Time for which the stop or restart of a daemon waits for an `apply` on its node. The change is no longer undone. */
+const LAST_WATCH_MS = 30_000;
+const STOPPING: Answer = {
+  ok: false,
+  reason:
+    "nothing was changed, because this daemon is stopping, and could not undo the change; run the command on another node",
+};
 
 export interface ChangeOnTrial {
   readonly view: () => { readonly stable: boolean; readonly groups: readonly GroupView[] };
@@ -40,7 +47,10 @@ export async function applyOrUndo(clock: Clock, change: ChangeOnTrial, signal: A
     await (answer === undefined ? Promise.race([applied, paused]) : paused);
     const { stable, groups } = change.view();
     const isInForce = change.isInForce();
-    const isOver = answer !== undefined && (answer.mayStillHappen !== true || stable || !isInForce);
+    const isOver =
+      answer !== undefined &&
+      answer.isPending?.() !== true &&
+      (answer.mayStillHappen !== true || stable || !isInForce);
     if (isInForce && watchedMs > 0 && watchedMs % ASK_EVERY_MS === 0)
       void change.unusable?.().then((why) => (unusable = why));
     const why = answer?.unusable || unusable || losses.look(groups, isOver && change.undo !== undefined);
@@ -55,6 +65,37 @@ export async function applyOrUndo(clock: Clock, change: ChangeOnTrial, signal: A
     if (isOver) break;
   }
   return applied;
+}
+
+/** The changes that only this daemon can undo, so that it must not end before them. */
+export class Watches {
+  private count = 0;
+  private readonly closed = new AbortController();
+
+  constructor(private readonly clock: Clock) {}
+
+  async applyOrUndo(change: ChangeOnTrial, signal: AbortSignal): Promise<Answer> {
+    if (change.undo === undefined) return applyOrUndo(this.clock, change, signal);
+    if (this.closed.signal.aborted) return STOPPING;
+    this.count += 1;
+    try {
+      return await applyOrUndo(this.clock, change, AbortSignal.any([signal, this.closed.signal]));
+    } finally {
+      this.count -= 1;
+    }
+  }
+
+  async ended(): Promise<void> {
+    if (this.count === 0) return;
+    const limit = timeLimit(this.clock, LAST_WATCH_MS);
+    while (this.count > 0 && !limit.aborted) await pause(this.clock, LOOK_EVERY_MS, limit);
+  }
+
+  /** Waits as `ended` does, and then admits no further change. */
+  async close(): Promise<void> {
+    await this.ended();
+    this.closed.abort();
+  }
 }
 
 function undone(why: string, { ok, reason }: Answer): Answer {

@@ -51,23 +51,29 @@ export async function inTurn(
     )
       return undefined;
     // A command that has got as far as its own job is not repeated.
-    const job = await latest().catch((error: unknown) =>
-      answer.changed === undefined ? Promise.reject(error) : before,
+    const job = await latest().catch(async (error: unknown) =>
+      answer.changed === undefined && (await isReplaced(machine, runDir, error))
+        ? Promise.reject(error)
+        : before,
     );
     return job?.id !== before?.id && isOthers(job) ? void (awaited = job?.id) : answer;
   };
   for (;;) {
     const isLast = clock.nowMs() >= endMs;
     const answer = await turn(isLast).catch(async (error: unknown) => {
-      const left = await machine.files.info(join(runDir, "successor.json")).catch(() => undefined);
-      const isAway =
-        error instanceof SystoleError &&
-        error.code.startsWith("CONTROL_") &&
-        exitCodeOf(error) !== EXIT_CODES.insufficientPrivileges;
-      if (isLast || !isAway || left === undefined || clock.wallMs() - left.mtimeMs > SUCCESSOR_MS)
-        throw error;
+      if (isLast || !(await isReplaced(machine, runDir, error))) throw error;
     });
     if (answer !== undefined) return answer;
     await pause(clock, PAUSE_MS + 2 * machine.system.randomBytes(1).readUInt8());
   }
+}
+
+/** Whether the error comes from a daemon that is about to have a successor. */
+async function isReplaced({ files, clock }: Machine, runDir: string, error: unknown): Promise<boolean> {
+  const left = await files.info(join(runDir, "successor.json")).catch(() => undefined);
+  const isAway =
+    error instanceof SystoleError &&
+    error.code.startsWith("CONTROL_") &&
+    exitCodeOf(error) !== EXIT_CODES.insufficientPrivileges;
+  return isAway && left !== undefined && clock.wallMs() - left.mtimeMs <= SUCCESSOR_MS;
 }
