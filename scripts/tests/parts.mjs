@@ -27,9 +27,9 @@ const COMPARISON = `${BUILD} --no-build --comparison`;
 const DATABASES = `${BUILD} --no-build --databases`;
 const TARBALL = "node scripts/package.mjs";
 const conda = (name) => `node scripts/conda-${name}.mjs`;
-/** Fetches nothing: the runtime is that of releases if it is installed, or else the running one. */
+
 const packaged = (formats) =>
-  `node scripts/package-linux.mjs ${formats} --runtime "$(node scripts/node-runtime.mjs --installed)"`;
+  `node scripts/package-linux.mjs ${formats} --runtime "$(node scripts/node-runtime.mjs)"`;
 const SYSTEMD = ["scripts/prepare-systemd.sh", packaged("deb"), "scripts/install-on-disks.sh"];
 
 /** The tests of the gate also run with the other of the oldest and the newest supported Node.js. */
