@@ -28,6 +28,16 @@ export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<u
   return waitFor(clock, new Promise<never>(() => undefined), { limitMs: ms, signal });
 }
 
+/** Asks `holds` every `everyMs`, until it is false or the signal aborts. */
+export async function pauseWhile(
+  clock: Clock,
+  holds: () => boolean,
+  everyMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  while (holds() && !signal.aborted) await pause(clock, everyMs, signal);
+}
+
 /** Settles as `work` does, or resolves to undefined after `limitMs` or when `signal` aborts. The work itself is not cancelled. */
 export function waitFor<Value>(
   clock: Clock,

@@ -208,11 +208,13 @@ async function prepareMove(
   request: OperatorRequest,
   steps: ClusterHandle["beforeMoves"],
 ): Promise<void> {
-  if (cluster.view().trials !== undefined) {
+  let view = cluster.view();
+  if (view.trials !== undefined) {
     const { awaitTrials } = await import("./reconfigure/moves-and-changes.js");
     await awaitTrials(machine.clock, request, () => cluster.view());
+    view = cluster.view();
   }
-  const hasObstacles = cluster.view().groups.some(({ obstacles }) => obstacles !== undefined);
+  const hasObstacles = view.groups.some(({ obstacles }) => obstacles !== undefined);
   await Promise.all([...steps].map((prepare) => prepare(request, hasObstacles)));
 }
 
@@ -238,7 +240,6 @@ function handleOf(
 ): ClusterHandle {
   let leaving: Promise<unknown> | undefined;
   const done = endOf(cluster, companions);
-
   const problemSources: ClusterHandle["problemSources"] = new Set();
   const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
   return {

@@ -280,10 +280,8 @@ function successionOf(
   how: Restart = {},
 ) {
   return {
-    obstacle: () => reloads.obstacleToRestart(how.ignoresEdits),
     depart: async () => {
-      await reloads.configuration.settled();
-      const answer = await handle.depart(how);
+      const answer = await reloads.depart(handle, how);
       // Replacing the daemon is how an operator applies other quorum settings.
       if (answer.ok)
         orUndefined(() => files.blocking.remove(quorumPath(dirname(reloads.configuration.path))));

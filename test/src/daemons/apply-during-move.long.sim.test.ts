@@ -85,7 +85,7 @@ it.each(
   await cluster[name].systole(command);
   expect(await applied).toMatchObject({ code: 1 });
   await cluster.pass(20_000);
-  expect((await charlie.systole("status")).out).not.toContain("flawed");
+  expect(new Set((await charlie.systole("status")).out.match(/flawed|shop/g))).toEqual(new Set(["shop"]));
 });
 
 it.each([0.001, 0.1, 1])("undoes a change although the command has given up after %d s", async (seconds) => {
@@ -93,7 +93,7 @@ it.each([0.001, 0.1, 1])("undoes a change although the command has given up afte
   await set(bravo, web("flawed", "shop")).systole(`apply --timeout ${seconds}`);
   await cluster.pass(20_000);
   expect(cluster.events("daemon.configuration.undone")).toHaveLength(1);
-  expect((await charlie.systole("status")).out).not.toContain("flawed");
+  expect(new Set((await charlie.systole("status")).out.match(/flawed|shop/g))).toEqual(new Set(["shop"]));
 });
 
 it("says that the outcome is unknown if the daemon stops before the change is at rest", async () => {

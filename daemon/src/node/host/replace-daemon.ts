@@ -12,8 +12,7 @@ import { isRestartJob } from "./systemd.js";
 const ANSWER_MS = 20;
 
 interface Replacement {
-  /** Returns why the new daemon could not take over. Undefined: it can. */
-  readonly obstacle: () => Promise<string | undefined>;
+  /** Refuses if the new daemon could not take over. */
   readonly depart: () => Promise<Answer>;
   /** Writes the last entry of the journal. */
   readonly writeFinalEntry: () => void;
@@ -29,8 +28,6 @@ export async function replaceDaemon(
 ): Promise<Answer> {
   if (execute === undefined)
     return { ok: false, reason: "this needs the native library koffi, which cannot be loaded here" };
-  const obstacle = await init.obstacle();
-  if (obstacle !== undefined) return { ok: false, reason: obstacle };
   const answer = await init.depart();
   if (!answer.ok) return answer;
   after(machine.clock, ANSWER_MS, () => {
@@ -45,12 +42,11 @@ export async function replaceDaemon(
 /** Whether this process may end at once, because systemd is about to start the next daemon: `systemctl restart`. Otherwise the groups must stop. */
 export async function isSucceeded(
   machine: Machine,
-  { obstacle, depart, writeFinalEntry }: Omit<Replacement, "environment">,
+  { depart, writeFinalEntry }: Omit<Replacement, "environment">,
   log: Logger,
 ): Promise<boolean> {
   if (!(await isRestartJob(machine))) return false;
-  const reason = await obstacle().catch((error: unknown) => String(error));
-  const answer = reason === undefined ? await depart() : { ok: false, reason };
+  const answer = await depart().catch((error: unknown) => ({ ok: false, reason: String(error) }));
   if (answer.ok) writeFinalEntry();
   else log.warn("daemon.not-succeeded", { reason: answer.reason });
   return answer.ok;

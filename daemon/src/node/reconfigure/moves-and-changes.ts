@@ -1,7 +1,7 @@
 // The handover of a group and the trial of its new resources take turns. Each keeps the group served, but together they would not: the next node
 // cannot prepare the group behind a resource that may not work.
 import type { Clock, OperatorRequest, PolicyView } from "@systole/core/ports";
-import { pause, timeLimit } from "../../kit/time.js";
+import { pauseWhile, timeLimit } from "../../kit/time.js";
 import type { GroupChange } from "./group-changes.js";
 
 const LOOK_EVERY_MS = 100;
@@ -20,11 +20,9 @@ export async function awaitHandovers(
     .filter(({ kind, stops, starts }) => kind === "changed" && stops.length + starts.length > 0)
     .map(({ group, before = group }) => before);
   if (touched.length === 0) return undefined;
-  for (;;) {
-    const moving = view().handovers?.find((group) => touched.includes(group));
-    if (moving === undefined || signal.aborted) return moving;
-    await pause(clock, LOOK_EVERY_MS, signal);
-  }
+  const moving = (): string | undefined => view().handovers?.find((group) => touched.includes(group));
+  await pauseWhile(clock, () => moving() !== undefined, LOOK_EVERY_MS, signal);
+  return moving();
 }
 
 /** Waits for all groups, whichever the request names: rules can take others along. */
@@ -34,6 +32,5 @@ export async function awaitTrials(
   view: () => PolicyView,
 ): Promise<void> {
   if (!MOVING.includes((request.kind === "record" ? request.change : request).kind)) return;
-  const limit = timeLimit(clock, TRIAL_MS);
-  while (view().trials !== undefined && !limit.aborted) await pause(clock, LOOK_EVERY_MS, limit);
+  await pauseWhile(clock, () => view().trials !== undefined, LOOK_EVERY_MS, timeLimit(clock, TRIAL_MS));
 }

@@ -11,6 +11,7 @@ import type {
   Answer,
   ClusterHandle,
   DaemonRequests,
+  Restart,
   ApplyHow,
   Amendment,
 } from "../control/cluster-handle.js";
@@ -96,9 +97,18 @@ export class Reloads {
     return () => keys.acceptsCrc;
   }
 
+  /** Leaves the groups to the next daemon, when no change is on trial any more. */
+  depart(handle: ClusterHandle, how: Restart): Promise<Answer> {
+    return this.watches.beforeRestart(async () => {
+      const reason = await this.obstacleToRestart(how.ignoresEdits);
+      if (reason !== undefined) return { ok: false, reason };
+      await this.configuration.settled();
+      return handle.depart(how);
+    });
+  }
+
   /** Why a new daemon with the present files could not adopt the running groups. Undefined: it could. */
-  async obstacleToRestart(ignoresEdits = false): Promise<string | undefined> {
-    await this.watches.ended();
+  private async obstacleToRestart(ignoresEdits = false): Promise<string | undefined> {
     const { change } = await this.configuration.consider();
     if (change === undefined)
       return "the configuration has errors, so a new daemon would not start with it; `systole check` shows them";
@@ -124,7 +134,7 @@ export class Reloads {
     const agreement = this.agreementOf(handle, keys, services);
     const nodes = new NodeEdits(this.machine.clock, { handle, configuration, agreement, log, newcomer });
     this.agreement = agreement;
-    handle.beforeMoves.add(async ({ kind }) => (kind === "stop" ? this.watches.close() : undefined));
+    handle.beforeMoves.add(async ({ kind }) => (kind === "stop" ? this.watches.beforeStop() : undefined));
     if (agreement.isPossible) void this.upkeep(handle, agreement, nodes, keys, services);
     return {
       acceptsApply: () => agreement.isPossible,

@@ -2,7 +2,7 @@
 import type { GroupView } from "@systole/core/ports";
 import { expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
-import { applyOrUndo } from "./undo-change.js";
+import { applyOrUndo, Watches } from "./undo-change.js";
 
 it("keeps a change when another group fails", async () => {
   let other: Partial<GroupView> = { key: "other", state: "started" };
@@ -18,4 +18,27 @@ it("keeps a change when another group fails", async () => {
     new AbortController().signal,
   );
   expect(answer.ok).toBe(true);
+});
+
+it.each([
+  [true, ["departure"]],
+  [false, ["departure", "change"]],
+])("begins no change while the daemon departs, with the success %s", async (ok, expected) => {
+  const [watches, command, order] = [new Watches(machine.clock), new AbortController(), [] as string[]];
+  const done = async (step: string, isOk = true) => (order.push(step), { ok: isOk, reason: "" });
+  const change = {
+    view: () => ({ stable: true, groups: [] }),
+    apply: () => done("change"),
+    isInForce: () => true,
+    undo: () => done("undo"),
+  };
+  let applied;
+  await watches.beforeRestart(async () => {
+    applied = watches.applyOrUndo(change, command.signal);
+    await new Promise(setImmediate);
+    return done("departure", ok);
+  });
+  if (ok) command.abort();
+  expect(await applied).toMatchObject({ ok: !ok });
+  expect(order).toEqual(expected);
 });

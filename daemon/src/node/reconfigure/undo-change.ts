@@ -1,7 +1,7 @@
 // Undoes an `apply` that has cost a group its service. The daemon does it, not the command, because the operator's connection may be among the losses.
 import { firstOnes, type ClusterModel, isSameData } from "@systole/core";
 import type { GroupView, Clock } from "@systole/core/ports";
-import { background, pause, timeLimit } from "../../kit/time.js";
+import { background, pause, pauseWhile, timeLimit } from "../../kit/time.js";
 import type { Answer } from "../control/cluster-handle.js";
 import type { Agreed } from "./agree-on-configuration.js";
 import type { Change } from "./configuration-change.js";
@@ -70,13 +70,15 @@ export async function applyOrUndo(clock: Clock, change: ChangeOnTrial, signal: A
 /** The changes that only this daemon can undo, so that it must not end before them. */
 export class Watches {
   private count = 0;
+  private departures = 0;
   private readonly closed = new AbortController();
 
   constructor(private readonly clock: Clock) {}
 
   async applyOrUndo(change: ChangeOnTrial, signal: AbortSignal): Promise<Answer> {
     if (change.undo === undefined) return applyOrUndo(this.clock, change, signal);
-    if (this.closed.signal.aborted) return STOPPING;
+    await pauseWhile(this.clock, () => this.departures > 0, LOOK_EVERY_MS, signal);
+    if (this.departures > 0 || this.closed.signal.aborted) return STOPPING;
     this.count += 1;
     try {
       return await applyOrUndo(this.clock, change, AbortSignal.any([signal, this.closed.signal]));
@@ -85,16 +87,28 @@ export class Watches {
     }
   }
 
-  async ended(): Promise<void> {
-    if (this.count === 0) return;
-    const limit = timeLimit(this.clock, LAST_WATCH_MS);
-    while (this.count > 0 && !limit.aborted) await pause(this.clock, LOOK_EVERY_MS, limit);
+  /** A change that comes meanwhile waits until `depart` has refused, or until the process ends. Its command then asks the next daemon. */
+  async beforeRestart(depart: () => Promise<Answer>): Promise<Answer> {
+    let answer: Answer | undefined;
+    this.departures += 1;
+    try {
+      await this.ended();
+      answer = await depart();
+      return answer;
+    } finally {
+      if (answer?.ok !== true) this.departures -= 1;
+    }
   }
 
-  /** Waits as `ended` does, and then admits no further change. */
-  async close(): Promise<void> {
+  /** Afterwards no change is admitted. */
+  async beforeStop(): Promise<void> {
     await this.ended();
     this.closed.abort();
+  }
+
+  private async ended(): Promise<void> {
+    if (this.count > 0)
+      await pauseWhile(this.clock, () => this.count > 0, LOOK_EVERY_MS, timeLimit(this.clock, LAST_WATCH_MS));
   }
 }
 
