@@ -16,10 +16,11 @@ const SYSTOLE_YAML = {
   text: "defaults:\n  monitor: { every: 500ms }\n  timeouts: { monitor: 2s }\n",
 };
 const NGINX_CONF = "/etc/nginx/nginx.conf";
-/** Takes the port as soon as it is free, and answers no request. */
+/** Takes the port as soon as it is free, and answers no request. It gets its name at its first attempt, because nginx restarts faster than Node.js starts. */
 const INTRUDER = `
 const { createServer } = require("node:net");
-const take = () => createServer((socket) => socket.destroy()).on("error", () => setTimeout(take, 1)).listen(80, "0.0.0.0");
+const wait = () => ((process.title = "intruder"), setTimeout(take, 1));
+const take = () => createServer((socket) => socket.destroy()).on("error", wait).listen(80, "0.0.0.0");
 take();`;
 
 describeInLab("a service that fails", () => {
@@ -108,6 +109,7 @@ describeInLab("a service that fails", () => {
         timeoutMs: 10_000,
       });
       const result = await fail("the port taken by another program", "cluster1", endNginx);
+      expect(host.processes().filter(isIntruder)).toHaveLength(1);
       expect(result.reason).toBeUndefined();
     } finally {
       for (const { pid } of host.processes().filter(isIntruder)) sendSignal(pid, "SIGKILL");
@@ -130,5 +132,5 @@ describeInLab("a service that fails", () => {
 });
 
 function isIntruder({ commandLine }: HostProcess): boolean {
-  return commandLine.includes("createServer((socket)");
+  return commandLine.startsWith("intruder");
 }
