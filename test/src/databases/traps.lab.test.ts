@@ -144,9 +144,12 @@ describeInLab("PostgreSQL", () => {
       expect(await slot()).toBe("extended");
       for (let round = 0; round < 4; round += 1) await writeLog(primary, 8);
       expect(Number(await native.sql(primary, "select sum(size) from pg_ls_waldir()"))).toBeLessThan(480e6);
+      const copies = () => away.logTail(Infinity).split("replica.copied").length;
+      const before = copies();
       await native.lab.power.switchOn(away.name);
+      // Until the primary has missed the standby, the cluster seems whole.
+      await native.until("a new copy", () => copies() > before);
       await expectWhole();
-      expect(away.logTail(200)).toContain("replica.copied");
       expect(await native.sql(away, "table spaced")).toBe("42");
     });
 
