@@ -95,24 +95,31 @@ const ACTS: readonly Act[] = [
   { title: "isolate east", run: (sites) => sites.isolate("east"), endsAt: "west" },
   {
     title: "reconnect east",
-    run: async (sites) => {
-      await sites.reconnect("east");
-      await pause(1000);
-    },
+    run: (sites) => reunite(sites, () => sites.reconnect("east")),
     endsAt: "west",
   },
   { title: "stop west", run: (sites) => sites.stopDaemon("west"), endsAt: "east" },
   {
     title: "start west again",
-    run: async (sites) => {
-      await sites.startDaemon("west");
-      await pause(1000);
-    },
+    run: (sites) => reunite(sites, () => sites.startDaemon("west")),
     endsAt: "east",
   },
   { title: "kill the broker", run: (sites) => sites.broker.kill(), endsAt: "nobody" },
   { title: "start the broker again", run: (sites) => sites.broker.start(), endsAt: "one of them" },
 ];
+
+/** Brings a site back, and waits until both hear each other. */
+async function reunite(sites: ThreeSites, bringBack: () => Promise<void>): Promise<void> {
+  const logged = SITE_NAMES.map((name) => sites.log(name).length);
+  await bringBack();
+  const hearsOther = (name: SiteName, index: number): boolean =>
+    new RegExp(`node.changed node=(?!${name}).* to=active`).test(sites.log(name).slice(logged[index]));
+  await waitFor("the sites to hear each other", () => SITE_NAMES.every(hearsOther), {
+    timeoutMs: TIMEOUT_MS,
+  });
+  // Time for a second owner to show.
+  await pause(1000);
+}
 
 async function main(): Promise<number> {
   const sites = await ThreeSites.open();
