@@ -7,7 +7,7 @@ import { lacksOf, type Needs } from "./machine.js";
 import { findPostmaster } from "./postmaster.js";
 import type { Layout } from "./room.js";
 import { optionsOf } from "./session.js";
-import { configured, connectionTo, preparePassword, type Route } from "./settings.js";
+import { configured, connectionTo, preparePassword, type Route, TOOL_NAME } from "./settings.js";
 import { forksIn, startOf } from "./wal.js";
 
 export const PROFILE_FILE = "systole.profile";
@@ -65,7 +65,7 @@ export async function routeTo(
 
 /** For programs other than the standby. It leads only to a primary. */
 export function toPrimary(here: Installation, route: Route, more: Settings = {}): string {
-  return connectionTo(route, here.paths, "systole copies", {
+  return connectionTo(route, here.paths, TOOL_NAME, {
     target_session_attrs: "primary",
     options: OPTIONS,
     ...more,

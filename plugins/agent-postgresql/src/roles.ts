@@ -6,7 +6,7 @@ import { pinned } from "./contract.js";
 import { runAsServer } from "./environment.js";
 import type { Installation } from "./installation.js";
 import type { Ask } from "./session.js";
-import { AGENT_ROLE, REPLICATION_ROLE, serverFile } from "./settings.js";
+import { AGENT_ROLE, REPLICATION_ROLE, serverFile, TOOL_NAME } from "./settings.js";
 
 const ITERATIONS = 4096;
 /** A crash recovery may come first. */
@@ -18,9 +18,17 @@ const FOR_REWIND = [
   "pg_read_binary_file(text, bigint, bigint, boolean)",
 ];
 
-const CONNECTIONS = `select rolsuper as "isSuperuser", (select count(*) + 2 from pg_stat_activity where backend_type = 'client backend') >=
-  (select sum(case when name ~ '^max' then setting::int else -setting::int end) from pg_settings where name ~ '^(max|.*reserved)_connections$') as "isFull"
+const CLIENTS = "pg_stat_activity where backend_type = 'client backend'";
+const UNRESERVED = `(select sum(case when name ~ '^max' then setting::int else -setting::int end) from pg_settings where name ~ '^(max|.*reserved)_connections$')`;
+const CONNECTIONS = `select rolsuper as "isSuperuser", (select count(*) + 2 from ${CLIENTS}) >= ${UNRESERVED} as "isFull"
   from pg_roles where rolname = '${REPLICATION_ROLE}'`;
+/**
+ * Each standby synchronizes failover slots over a lasting connection of the same role, so it can get a reserved one too. The last two are for pg_rewind
+ * and the administrator.
+ */
+const FREE_RESERVE = `select pg_terminate_backend(pid)
+  from (select * from ${CLIENTS} order by backend_start offset greatest(${UNRESERVED}, current_setting('max_connections')::int - 2)) as latest
+  where usename = '${REPLICATION_ROLE}' and application_name <> '${TOOL_NAME}'`;
 
 /** Without a server, because the operator's pg_hba.conf may admit no account that the agent has. */
 export async function createRoles(here: Installation, signal: AbortSignal): Promise<void> {
@@ -73,6 +81,7 @@ export async function admitRewind(ask: Ask, isStandbyAway: boolean): Promise<voi
   );
   if (isSuperuser !== (isFull && isStandbyAway))
     await ask(`alter role ${REPLICATION_ROLE} ${isSuperuser ? "nosuperuser" : "superuser"}`);
+  if (isFull) await ask(FREE_RESERVE);
 }
 
 /** The password as PostgreSQL stores it (RFC 5803), so that no log can show it. The same password gives the same text. */

@@ -9,6 +9,8 @@ import type { Installation, Paths } from "./installation.js";
 /** A superuser without a password, as which only root on the same machine can connect. */
 export const AGENT_ROLE = "systole";
 export const REPLICATION_ROLE = "systole_replication";
+/** The `application_name` of the programs that a standby runs against its primary, such as pg_rewind. */
+export const TOOL_NAME = "systole copies";
 
 const MB = 1024 * 1024;
 /** The share of the log's disk that standbys which are away may hold, and the share that every node keeps for a rewind. */

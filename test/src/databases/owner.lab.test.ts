@@ -238,6 +238,10 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
           SOON,
         )
         .toBe("f");
+      // Two of the 20 stay free, although the standbys want one each to synchronize slots.
+      const taken =
+        "select count(*) from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid()";
+      await expect.poll(() => native.sql(primary, taken).then(Number), SOON).toBeLessThanOrEqual(18);
       await native.sql(
         primary,
         "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'app'",
