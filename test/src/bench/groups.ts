@@ -115,9 +115,16 @@ function cpuOfChainS(groups: number, link: (typeof LINKS)[number]): number {
   return (user + system) / 1e6;
 }
 
+/** The oldest process, because one that the daemon has just forked for an agent has the same command line. */
+function daemonDirectory(node: LabNode): string {
+  const [daemon] = node.daemonProcesses();
+  if (daemon === undefined) throw new LabError(`the daemon of ${node.name} has ended:\n${node.logTail()}`);
+  return `/proc/${String(daemon.pid)}`;
+}
+
 /** Processor time of all threads of the daemons, without the agents. */
 function daemonCpuS(nodes: readonly LabNode[]): number {
-  const tasks = nodes.flatMap((node) => node.daemonProcesses().map(({ pid }) => `/proc/${String(pid)}/task`));
+  const tasks = nodes.map((node) => `${daemonDirectory(node)}/task`);
   const times = tasks.flatMap((path) =>
     readdirSync(path).map((task) => readFileSync(`${path}/${task}/schedstat`, "utf8")),
   );
@@ -125,8 +132,8 @@ function daemonCpuS(nodes: readonly LabNode[]): number {
 }
 
 function residentMbOf(node: LabNode): number {
-  const texts = node.daemonProcesses().map(({ pid }) => readFileSync(`/proc/${String(pid)}/status`, "utf8"));
-  return texts.reduce((sum, text) => sum + Number(/VmRSS:\s+(\d+)/.exec(text)?.[1] ?? 0) / 1024, 0);
+  const status = readFileSync(`${daemonDirectory(node)}/status`, "utf8");
+  return Number(/VmRSS:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1024;
 }
 
 function bytesSent(nodes: readonly LabNode[]): number {

@@ -18,7 +18,7 @@ add counter inet b bytes_of_nodes; add rule inet b in udp dport 694 counter name
 
 const say = (line: string): boolean => process.stdout.write(`${line}\n`);
 
-/** The processor time of alpha's daemon and guard, and the IP packets between both nodes. */
+/** The processor time of alpha's daemon, and the bytes of the cluster's packets. */
 async function meters(lab: Lab): Promise<{ atMs: number; cpuMs: number; bytes: number }> {
   const counted = await lab.node("bravo").host.must(["nft", "list counters"]);
   const ticks = lab
