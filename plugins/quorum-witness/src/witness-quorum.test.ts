@@ -70,6 +70,12 @@ describe("a node with one witness", () => {
     expect((await quorum.ask(alone("alpha"), live())).kind).toBe("granted");
   });
 
+  it("leaves no connection open, over which it could win a lease when it receives nothing any more", async () => {
+    const { alpha, first } = await pair();
+    expect((await ask(alpha, "alpha")).kind).toBe("granted");
+    expect(first.keptAlive).toBe(0);
+  });
+
   it("is granted the time of the lease minus the margin, and is named to the other node", async () => {
     const { alpha, bravo } = await pair(1, { ttlMs: 8000, marginMs: 500 });
     const askedAtMs = performance.now();

@@ -203,6 +203,18 @@ function bucketClient(init: BucketClientInit): BucketClient {
   }
 }
 
+/**
+ * Over an open connection, a node that can send but not receive would win the lease without learning so, and the serving node would have to stop.
+ * A new connection proves both directions first. With a bucket, the read before each write does that.
+ */
+function withoutKeepAlive(fetch: Fetch): Fetch {
+  return (url, init) => {
+    const headers = new Headers(init.headers);
+    headers.set("connection", "close");
+    return fetch(url, { ...init, headers });
+  };
+}
+
 interface VoterInit {
   readonly url: string;
   readonly cluster: string;
@@ -231,7 +243,9 @@ class Voter {
 
   constructor({ log, readKey, ...init }: VoterInit) {
     this.isBucket = isBucketUrl(init.url);
-    this.client = this.isBucket ? bucketClient(init) : new WitnessClient(init);
+    this.client = this.isBucket
+      ? bucketClient(init)
+      : new WitnessClient({ ...init, fetch: withoutKeepAlive(init.fetch) });
     this.#url = init.url;
     this.#readKey = readKey;
     this.#clock = init.clock;

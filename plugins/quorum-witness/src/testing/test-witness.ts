@@ -23,6 +23,8 @@ export class TestWitness {
   readonly store: LeasesInMemory;
   condition: "working" | "broken" | "stalled" | "unsigned" | "other-key" = "working";
   requests = 0;
+  /** Requests after which the connection stayed open. */
+  keptAlive = 0;
   #passedMs = 0;
   #server: ListeningFunction | undefined;
 
@@ -51,6 +53,7 @@ export class TestWitness {
     const otherKey = witness({ ...init, keyOf: keysFrom(`another ${SECRET}`) });
     const handler = async (request: Request): Promise<Response> => {
       this.requests += 1;
+      if (request.headers.get("connection") !== "close") this.keptAlive += 1;
       switch (this.condition) {
         case "working":
           return ownKey(request);

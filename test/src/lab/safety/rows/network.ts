@@ -75,9 +75,12 @@ function whenUnheard(setUp: SetUpId): Promised {
   return setUp === "fenced" ? TAKEN_OVER : YIELDS_TO_PEER;
 }
 
+/** Less than the witness's lease, for which the active node would stop if the idle one won it. */
+const UNINTERRUPTED: Promised = { ...NOTHING_MOVES, gapMs: 1500 };
+
 /** Without a ping node the idle node cannot know that it is the one that does not hear. */
 function whenIdleIsDeaf(setUp: SetUpId): Promised {
-  if (setUp === "ping" || setUp === "witness" || setUp === "fenced") return NOTHING_MOVES;
+  if (setUp === "ping" || setUp === "witness" || setUp === "fenced") return UNINTERRUPTED;
   return { ...YIELDS_TO_PEER, unserved: true };
 }
 
@@ -149,7 +152,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     "half a cable: the idle node does not hear",
     [{ kind: "deafen", node: "cluster1" }],
     whenIdleIsDeaf,
-    ["ping"],
+    ["ping", "witness"],
     { ...HALF, afterwards: () => SERVES_AT_HOME },
   ),
   partition(
