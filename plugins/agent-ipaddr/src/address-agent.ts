@@ -85,6 +85,7 @@ export class AddressAgent implements ResourceAgent {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
+      await this.#keeper.untilGuarded(signal);
       await this.#identify(wanted.value);
       const host = await lookAtHost(this.#network);
       const { here, moved } = findAddress(wanted.value, host);
@@ -320,6 +321,7 @@ export class AddressAgent implements ResourceAgent {
     { handover = false }: OperationOptions = {},
   ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
+    if (handover) await this.#keeper.untilGuarded(signal);
     if (signal.aborted) return failed("timeout", `preparing ${resource.name} was cancelled before it began`);
     if (!wanted.ok) return failed("error", wanted.problem);
     if (!handover) return await this.status(resource, signal);

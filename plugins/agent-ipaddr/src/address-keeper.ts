@@ -17,10 +17,10 @@ import {
   durationText,
 } from "@systole/sdk";
 import { entriesOf, heldAddresses } from "./address-placement.js";
-import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
+import { ADDRESS_LIMITS, type AddressConfig, untilWatching } from "./address-timing.js";
 import { ContestedAddress } from "./contested-address.js";
 import { aheadOfOwnAddresses, judgeLink, judgeLoss } from "./host-changes.js";
-import { endOf, isDue, type Lease, type Leased, PresentAddresses, withLease } from "./lease.js";
+import { endOf, isDue, type Lease, type Leased, PresentAddresses, whereOf, withLease } from "./lease.js";
 import { reportTo } from "./events.js";
 
 export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper", 1);
@@ -89,6 +89,11 @@ export class AddressKeeper implements Startable {
     for (const end of this.#ends) end();
     this.#ends = [];
     for (const address of [...this.#kept.keys(), ...this.#silent.keys()]) await this.stopKeeping(address);
+  }
+
+  /** Must be awaited before this node takes an address. One that it adopts has the guard of the former daemon. */
+  async untilGuarded(signal: AbortSignal): Promise<void> {
+    if (this.#init.config.leaseMs === undefined) await untilWatching(this.#guard, this.#init.clock, signal);
   }
 
   /** Adds the address with its lease, and keeps it from now on. `hasRules`: see `GuardedAddress`. Throws the network's errors. */
@@ -491,8 +496,4 @@ export class AddressKeeper implements Startable {
     const { clock, config } = this.#init;
     return clock.nowMs() - (this.#lastPulseMs ?? clock.nowMs()) < (this.#removedAfterMs() ?? config.deadMs);
   }
-}
-
-function whereOf({ spec }: Leased): { readonly address: string; readonly interface: string } {
-  return { address: spec.address, interface: spec.interface };
 }

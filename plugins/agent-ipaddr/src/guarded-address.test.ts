@@ -64,6 +64,24 @@ describe("a guarded address", () => {
     expect([...guard.held]).toEqual([ADDRESS]);
   });
 
+  it.each([
+    ["is added when the guard watches", "watching", 1, false],
+    ["is added when the guard has failed", "down", 1, false],
+    ["is added when the guard takes too long", "starting", 40, false],
+    ["is not added after the start was cancelled", "starting", 1, true],
+  ] as const)("waits for a guard that is starting, and %s", async (_, state, beats, isCancelled) => {
+    await agent.stop(VIP, signal);
+    guard.state = "starting";
+    const cancel = new AbortController();
+    const started = agent.start(VIP, cancel.signal);
+    await beat(KEEPALIVE_MS, 20);
+    expect(isHeld()).toBe(false);
+    guard.state = state;
+    if (isCancelled) cancel.abort();
+    await beat(KEEPALIVE_MS, beats);
+    expect([(await started).ok, isHeld()]).toEqual([!isCancelled, !isCancelled]);
+  });
+
   it("stays registered with the guard if it could not be removed", async () => {
     network.failing = {
       operation: "remove",

@@ -100,6 +100,7 @@ export class FakeGuard implements AddressGuard {
   /** How often `feed` was called. */
   fed = 0;
   afterMs: number | undefined;
+  state: AddressGuardView["state"] = "watching";
 
   open(afterMs: number): void {
     this.afterMs = afterMs;
@@ -118,7 +119,7 @@ export class FakeGuard implements AddressGuard {
   }
 
   view(): AddressGuardView | undefined {
-    return undefined;
+    return this.afterMs === undefined ? undefined : { state: this.state, afterMs: this.afterMs, restarts: 0 };
   }
 
   async close(): Promise<void> {

@@ -16,7 +16,7 @@ export const GUARD_LIMITS = {
   /** A guard that has answered none of this many signs of life, for at least `unansweredMs`, is killed and restarted. */
   unanswered: 5,
   unansweredMs: 5000,
-  /** Instead of `unansweredMs` while it starts, because it has no priority yet. */
+  /** Instead of `unansweredMs` while it starts, because it has no real-time priority yet. */
   startMs: 30_000,
   /** The most bytes of orders that the guard has not read yet. With more, it is killed and restarted. */
   backlogBytes: 4 * 1024 * 1024,

@@ -1,7 +1,8 @@
 // Runs the address guard as a process of the daemon: starts it, tells it which addresses to watch, sends it signs of life, and restarts it if it
 // ends.
 import { type ChildProcess, spawn } from "node:child_process";
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { setPriority } from "node:os";
 import { fileURLToPath } from "node:url";
 import {
   type AddressGuard,
@@ -263,12 +264,27 @@ function signalled(pid: number, signal: NodeJS.Signals): boolean {
 function startProcess(args: readonly string[], apart: boolean): ChildProcess {
   const words = [...(apart ? toOwnUnit() : []), process.execPath, ...MEMORY_FLAGS, PROGRAM, ...args];
   const [program = process.execPath, ...rest] = words;
-  return spawn(program, rest, {
+  const child = spawn(program, rest, {
     cwd: "/",
     detached: true,
     env: { PATH: process.env["PATH"] ?? "" },
     stdio: ["pipe", "pipe", "inherit"],
   });
+  if (child.pid !== undefined) raisePriority(child.pid);
+  return child;
+}
+
+/** Less than the daemon's priority, because a new daemon must adopt its groups in time. */
+const NICE_AT_START = -10;
+
+/** The guard can raise its own priority only when it has loaded. With the kernel's autogroups, a nice value counts only within a session. */
+function raisePriority(pid: number): void {
+  try {
+    setPriority(pid, NICE_AT_START);
+    writeFileSync(`/proc/${pid}/autogroup`, String(NICE_AT_START));
+  } catch {
+    // Not permitted, or the kernel has no autogroups.
+  }
 }
 
 /** Saves memory: the guard does so little that optimising its code, or more threads, would not pay. */
