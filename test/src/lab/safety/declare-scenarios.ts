@@ -26,7 +26,7 @@ export function declareScenarios(
   describeInLab(title, () => {
     for (const scenario of scenarios) {
       const titles = scenario.rows.map((row) => row.title).join("; ");
-      for (const setUp of OF_SYSTOLE.filter(({ id }) => only.includes(id) && scenario.tested.includes(id))) {
+      for (const setUp of OF_SYSTOLE.filter(({ id }) => only.includes(id) && scenario.setUps.includes(id))) {
         it.skipIf(scenario.needsRealRoot === true && !hasUsers)(
           `${scenario.id}: ${titles} (${setUp.title})`,
           async () => {

@@ -36,8 +36,6 @@ export interface Scenario {
   readonly id: string;
   readonly rows: readonly Row[];
   readonly setUps: readonly SetUpId[];
-  /** The set-ups that run as tests: those with a promise that could be broken, once for each reason. */
-  readonly tested: readonly SetUpId[];
   readonly variant?: Variant;
   /** Runs before the daemons are started. */
   readonly prepare?: (stage: Stage) => Promise<void>;

@@ -28,6 +28,5 @@ export function inSequence(setUp: SetUpId, ...ids: readonly string[]): Scenario 
     id: ids.join(", "),
     rows: chosen.flatMap(({ rows }) => rows),
     setUps: [setUp],
-    tested: [setUp],
   };
 }

@@ -2,4 +2,8 @@
 import { declareScenarios } from "./declare-scenarios.js";
 import { WIRE_SCENARIOS } from "./rows/wire.js";
 
-declareScenarios("packets and requests from outside the cluster", WIRE_SCENARIOS, ["plain", "fenced"]);
+declareScenarios("packets and requests from outside the cluster", WIRE_SCENARIOS, [
+  "plain",
+  "ping",
+  "fenced",
+]);

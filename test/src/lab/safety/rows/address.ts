@@ -43,6 +43,6 @@ const claimed: Row = {
 };
 
 export const ADDRESS_SCENARIOS: readonly Scenario[] = [
-  { id: deleted.id, rows: [deleted], setUps: EVERYWHERE, tested: ["lease"] },
-  { id: claimed.id, rows: [claimed], setUps: EVERYWHERE, tested: ["plain"] },
+  { id: deleted.id, rows: [deleted], setUps: EVERYWHERE },
+  { id: claimed.id, rows: [claimed], setUps: EVERYWHERE },
 ];

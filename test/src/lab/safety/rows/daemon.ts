@@ -48,8 +48,8 @@ const busy: Row = {
 };
 
 export const DAEMON_SCENARIOS: readonly Scenario[] = [
-  { id: killed.id, rows: [killed], setUps: EVERYWHERE, tested: ["plain", "lease", "fenced"] },
-  { id: stopped.id, rows: [stopped], setUps: EVERYWHERE, tested: ["plain", "lease", "ping", "fenced"] },
+  { id: killed.id, rows: [killed], setUps: EVERYWHERE },
+  { id: stopped.id, rows: [stopped], setUps: EVERYWHERE },
   // Nothing makes heartbeat and keepalived loop; SIGSTOP covers them.
-  { id: busy.id, rows: [busy], setUps: ["plain", "lease", "ping", "fenced"], tested: ["plain", "lease"] },
+  { id: busy.id, rows: [busy], setUps: ["plain", "lease", "ping", "fenced"] },
 ];

@@ -30,7 +30,7 @@ function withSwitch(mode: "fails" | "hangs" | "lies", title: string): Scenario {
     },
     promised: () => NOTHING_MOVES,
   };
-  return { id: row.id, rows: [row, mended], setUps: ["fenced"], tested: ["fenced"] };
+  return { id: row.id, rows: [row, mended], setUps: ["fenced"] };
 }
 
 export const FENCE_SCENARIOS: readonly Scenario[] = [

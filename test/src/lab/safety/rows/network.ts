@@ -38,7 +38,6 @@ function partition(
   title: string,
   faults: readonly LabFault[],
   promised: (setUp: SetUpId) => Promised,
-  tested: readonly SetUpId[],
   more: {
     readonly afterwards?: Row["promised"];
     readonly variant?: Variant;
@@ -64,7 +63,7 @@ function partition(
     },
     promised: afterwards,
   };
-  return { id, rows: [fault, healed], setUps, tested, variant };
+  return { id, rows: [fault, healed], setUps, variant };
 }
 
 /** With broadcasts: unicast needs answers to ARP requests, so a cut in one direction would soon be one in both. */
@@ -117,14 +116,12 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     "cable of the active node pulled",
     [{ kind: "pull-cable", node: "master" }],
     () => TAKEN_OVER,
-    ["ping", "fenced"],
   ),
   partition(
     "both-cables",
     "cables of both nodes pulled",
     NODE_NAMES.map((node) => ({ kind: "pull-cable", node })),
     () => ({ ends: ["neither"], unserved: true, twoOwnersMs: 0 }),
-    ["ping"],
     { afterwards: afterHealWithoutFence },
   ),
   partition(
@@ -132,7 +129,6 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     "half a cable: the active node is not heard",
     [{ kind: "mute", node: "master" }],
     whenUnheard,
-    ["plain", "ping", "fenced"],
     {
       ...HALF,
       afterwards: (setUp) => (setUp === "fenced" ? TAKEN_OVER : SERVES_AT_HOME),
@@ -144,7 +140,6 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     "half a cable: the active node does not hear",
     [{ kind: "deafen", node: "master" }],
     whenDeaf,
-    ["plain", "ping"],
     { ...HALF, afterwards: afterHealWithoutFence },
   ),
   partition(
@@ -152,7 +147,6 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     "half a cable: the idle node does not hear",
     [{ kind: "deafen", node: "cluster1" }],
     whenIdleIsDeaf,
-    ["ping", "witness"],
     { ...HALF, afterwards: () => SERVES_AT_HOME },
   ),
   partition(
@@ -160,14 +154,12 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
     "active node cut off beyond the switch, carrier stays",
     [{ kind: "isolate", node: "master" }],
     whenCutOff,
-    ["ping", "fenced"],
   ),
   partition(
     "between-nodes",
     "the nodes do not hear each other, users reach both",
     cutsBetween(NODE_NAMES),
     whenBothReachPing,
-    ["plain", "witness", "fenced"],
     { afterwards: (setUp) => (setUp === "plain" || setUp === "ping" ? ONE_STOPS : SERVES_AT_HOME) },
   ),
 ];

@@ -74,14 +74,12 @@ export const OPERATOR_SCENARIOS: readonly Scenario[] = [
     id: cutOff.id,
     rows: [cutOff, healed],
     setUps: ["ping", "witness"],
-    tested: ["ping"],
     prepare: placeByRules,
   },
   {
     id: atTheLimit.id,
     rows: [atTheLimit],
     setUps: ["plain", "ping", "witness"],
-    tested: ["ping"],
     variant: {
       moreGroups: Array.from({ length: FURTHER_GROUPS }, (_, index) => `cluster1 mark::${String(index)}`),
     },

@@ -120,26 +120,22 @@ export const WIRE_SCENARIOS: readonly Scenario[] = [
       foreignPackets("foreign", "packets of a cluster with our key and other names", "alien", CLUSTER_KEY),
     ],
     setUps: ["plain", "sealed", "heartbeat"],
-    tested: ["plain", "sealed"],
   },
   {
     id: replayed.id,
     rows: [replayed],
     setUps: ["plain", "sealed", "heartbeat"],
-    tested: ["plain", "sealed"],
     variant: { medium: "bcast" },
   },
   {
     id: wrongKeys.id,
     rows: [wrongKeys],
     setUps: ["plain", "ping", "fenced", "sealed", "heartbeat"],
-    tested: ["plain", "fenced", "sealed"],
   },
   {
     id: stranger.id,
     rows: [stranger],
     setUps: ["plain", "heartbeat"],
-    tested: ["plain"],
     needsRealRoot: true,
   },
 ];
