@@ -1,5 +1,5 @@
 // Keys are replaced, modes are changed and keys are revoked while nodes exchange messages.
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { SealMode } from "@systole/sdk";
 import { SecretKey } from "./node-keys.js";
 import { rotationState } from "./key-rotation.js";
@@ -192,12 +192,13 @@ describe("a change of mode", () => {
   });
 
   const change = async (node: string, mode: SealMode) => {
+    const wakeAt = vi.spyOn(cluster.clock, "wakeAt").mockClear();
     const answer = cluster.node(node).change({ kind: "reload", mode });
-    // The node reads its files before it sets its timer, so the virtual time must run until it has answered.
     let isAnswered = false;
     void answer.then(() => (isAnswered = true));
-    await cluster.settle(4000);
-    for (let round = 0; round < 500; round += 1) if (!isAnswered) await cluster.settle(4000);
+    // The virtual time stands still until the node has read its files and set a timer. Otherwise a slow disk would make its peers silent.
+    for (let round = 0; round < 500; round += 1)
+      if (!isAnswered) await cluster.settle(wakeAt.mock.calls.length > 0 ? 4000 : 0);
     return answer;
   };
 
