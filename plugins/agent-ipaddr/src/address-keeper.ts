@@ -1,7 +1,6 @@
 // Watches over the addresses that this node holds: renews their leases, passes the engine's signs of life to the address guard, restores an address
 // that another program removes, and announces it again if another host claims it or its interface changes. Methods take scoped addresses.
 import {
-  type AddressGuard,
   type AddressSpec,
   type Clock,
   type HeldAddress,
@@ -17,11 +16,12 @@ import {
   durationText,
 } from "@systole/sdk";
 import { entriesOf, heldAddresses } from "./address-placement.js";
-import { ADDRESS_LIMITS, type AddressConfig, untilWatching } from "./address-timing.js";
+import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
 import { ContestedAddress } from "./contested-address.js";
 import { aheadOfOwnAddresses, judgeLink, judgeLoss } from "./host-changes.js";
-import { endOf, isDue, type Lease, type Leased, PresentAddresses, whereOf, withLease } from "./lease.js";
+import { endOf, isDue, type Lease, type Leased, PresentAddresses, withLease } from "./lease.js";
 import { reportTo } from "./events.js";
+import { Silence } from "./silence.js";
 
 export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper", 1);
 
@@ -63,25 +63,21 @@ export class AddressKeeper implements Startable {
   readonly #unwatched = new Set<Kept>();
   #watchesLeft: number = ADDRESS_LIMITS.watchesPerPulse;
   readonly #present: PresentAddresses;
-  /** Removes the addresses if this process cannot. */
-  #guard: AddressGuard | undefined;
-  #lastPulseMs: number | undefined;
+  readonly #silence: Silence;
   #ends: readonly (() => void)[] = [];
 
   constructor(init: KeeperInit) {
     this.#init = init;
     this.#present = new PresentAddresses(init.config, init.log);
+    this.#silence = new Silence(init);
   }
 
   async start(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    const { network, pulse, log, config } = this.#init;
+    const { network, pulse } = this.#init;
     this.#ends = [network.links.watch((event) => this.#heard(event)), pulse.onPulse(() => this.#pulsed())];
     this.#present.logLease(this.#lease());
-    if (config.guardMs === undefined) return;
-    this.#guard = network.guard;
-    if (this.#guard === undefined) log.warn("address.unguarded", { guardMs: config.guardMs });
-    else this.#guard.open(config.guardMs);
+    this.#silence.openGuard(network.guard);
   }
 
   /** Addresses that are still held are removed by the guard, or by the kernel when their lease ends. Without guard and lease they stay. */
@@ -91,9 +87,12 @@ export class AddressKeeper implements Startable {
     for (const address of [...this.#kept.keys(), ...this.#silent.keys()]) await this.stopKeeping(address);
   }
 
-  /** Must be awaited before this node takes an address. One that it adopts has the guard of the former daemon. */
-  async untilGuarded(signal: AbortSignal): Promise<void> {
-    if (this.#init.config.leaseMs === undefined) await untilWatching(this.#guard, this.#init.clock, signal);
+  /**
+   * Must be awaited before this node takes an address that two nodes must not have. An adopted address has the guard of the former daemon, and a
+   * cloud delivers an address to one node only.
+   */
+  untilGuarded(signal: AbortSignal): Promise<void> {
+    return this.#silence.untilGuarded(signal);
   }
 
   /** Adds the address with its lease, and keeps it from now on. `hasRules`: see `GuardedAddress`. Throws the network's errors. */
@@ -104,7 +103,7 @@ export class AddressKeeper implements Startable {
         if (link.name === place.interface) this.#links.set(link.name, link);
     const silent = this.#silent.get(id);
     await this.stopKeeping(id);
-    this.#guard?.hold({ ...place, hasRules });
+    this.#silence.guard?.hold({ ...place, hasRules });
     this.#present.like(id).add(id);
     const lease = this.#lease();
     const kept: Kept = {
@@ -115,7 +114,11 @@ export class AddressKeeper implements Startable {
       lossesMs: [],
       isMissing: false,
       isYielding: false,
-      contested: new ContestedAddress(this.#init, place, () => this.#isKept(kept) && this.#isOwnerForPeers()),
+      contested: new ContestedAddress(
+        this.#init,
+        place,
+        () => this.#isKept(kept) && this.#silence.isOwnerForPeers(),
+      ),
     };
     // The lease of a silent address must be shortened, unless that of many addresses is even longer.
     const isShortEnough = silent !== undefined && endOf(silent) <= endOf(kept) && (await this.#isThere(kept));
@@ -139,7 +142,7 @@ export class AddressKeeper implements Startable {
     const id = scopedAddress(place);
     const kept = this.#kept.get(id);
     await this.stopKeeping(id);
-    this.#guard?.hold({ ...place, hasRules: true, silent: true });
+    this.#silence.guard?.hold({ ...place, hasRules: true, silent: true });
     this.#present.like(id).add(id);
     const { network, clock, config } = this.#init;
     if (config.leaseMs === undefined) return void (await network.addresses.add(place));
@@ -177,7 +180,7 @@ export class AddressKeeper implements Startable {
 
   /** Called when the address is not on this host any more. */
   removed(address: string): void {
-    this.#guard?.letGo(address);
+    this.#silence.guard?.letGo(address);
     this.#present.like(address).delete(address);
   }
 
@@ -206,21 +209,18 @@ export class AddressKeeper implements Startable {
    * restored.
    */
   #pulsed(): void {
-    const { clock, config } = this.#init;
-    const nowMs = clock.nowMs();
-    const silentMs = nowMs - (this.#lastPulseMs ?? nowMs);
-    this.#lastPulseMs = nowMs;
-    this.#guard?.feed();
+    const nowMs = this.#init.clock.nowMs();
+    const silentMs = this.#silence.end(nowMs);
     this.#watchesLeft = ADDRESS_LIMITS.watchesPerPulse;
     for (const kept of this.#unwatched) if (this.#watchesLeft > 0) this.#listenSoon(kept);
     const lease = this.#lease();
     this.#present.logLease(lease);
     this.#renewSilent(lease, nowMs);
-    const mayBeRemoved = this.#mayBeRemoved(silentMs);
+    const mayBeRemoved = this.#silence.mayBeRemoved(silentMs);
     const due: Kept[] = [];
     for (const kept of this.#kept.values()) {
       if (kept.givenUp !== undefined) continue;
-      if (silentMs >= config.deadMs && this.#removedAfterMs() !== undefined) this.#forfeit(kept, silentMs);
+      if (this.#silence.forfeits(silentMs)) this.#forfeit(kept, silentMs);
       // Lost addresses are restored when their interface is back.
       else if (kept.change !== undefined || this.#links.get(kept.spec.interface)?.up === false) continue;
       else if (mayBeRemoved || kept.isMissing || isDue(kept, lease, nowMs)) due.push(kept);
@@ -295,14 +295,7 @@ export class AddressKeeper implements Startable {
   }
 
   #lease(): Lease | undefined {
-    return this.#present.lease(this.#guard !== undefined);
-  }
-
-  /** After this long without signs of life, the kernel or the guard removes the addresses. Undefined: never. */
-  #removedAfterMs(): number | undefined {
-    const { leaseMs = Number.POSITIVE_INFINITY, guardMs = Number.POSITIVE_INFINITY } = this.#init.config;
-    const afterMs = Math.min(leaseMs, this.#guard === undefined ? Number.POSITIVE_INFINITY : guardMs);
-    return Number.isFinite(afterMs) ? afterMs : undefined;
+    return this.#present.lease(this.#silence.guard !== undefined);
   }
 
   /** Removes the address even if it is still there: while the whole machine was frozen, neither the guard nor the kernel could remove it. */
@@ -319,9 +312,9 @@ export class AddressKeeper implements Startable {
   async #renew(kept: Kept, nowMs: number, silentMs: number): Promise<void> {
     const { log, network } = this.#init;
     // Other renewals may have come first, and the daemon may have stood still meanwhile.
-    if (this.#kept.get(scopedAddress(kept.spec)) !== kept || !this.#isOwnerForPeers()) return;
+    if (this.#kept.get(scopedAddress(kept.spec)) !== kept || !this.#silence.isOwnerForPeers()) return;
     const lateMs = nowMs - kept.renewedMs;
-    const lapsed = this.#hasLapsed(kept) || this.#mayBeRemoved(silentMs);
+    const lapsed = this.#hasLapsed(kept) || this.#silence.mayBeRemoved(silentMs);
     const result = await this.#add(kept, nowMs);
     if (result === "present") return;
     if (lapsed) {
@@ -347,7 +340,7 @@ export class AddressKeeper implements Startable {
     if (kept.spec.interface !== name || kept.spec.prefixLength !== prefixLength) return;
     kept.isMissing = true;
     // The kernel removed the address because its lease was renewed too late. The next sign of life decides whether it may be restored.
-    if (this.#hasLapsed(kept) || !this.#isOwnerForPeers()) return;
+    if (this.#hasLapsed(kept) || !this.#silence.isOwnerForPeers()) return;
     const { clock } = this.#init;
     const atMs = (kept.lossesMs.at(-1) ?? Number.NEGATIVE_INFINITY) + ADDRESS_LIMITS.putBackPauseMs;
     const restore = (): void => this.#changeNext(kept, () => this.#restore(kept));
@@ -357,7 +350,7 @@ export class AddressKeeper implements Startable {
 
   async #restore(kept: Kept): Promise<void> {
     const { clock, network } = this.#init;
-    if (this.#kept.get(scopedAddress(kept.spec)) !== kept || !this.#isOwnerForPeers()) return;
+    if (this.#kept.get(scopedAddress(kept.spec)) !== kept || !this.#silence.isOwnerForPeers()) return;
     const nowMs = clock.nowMs();
     const link = (await network.links.list()).find((one) => one.name === kept.spec.interface);
     // The kernel removes IPv6 addresses from an interface that is down. `#returned` restores them.
@@ -408,7 +401,7 @@ export class AddressKeeper implements Startable {
     if (!this.#isKept(kept)) return;
     this.#listenSoon(kept);
     kept.isMissing = true;
-    if (!this.#isOwnerForPeers()) return;
+    if (!this.#silence.isOwnerForPeers()) return;
     const result = await this.#add(kept, this.#init.clock.nowMs());
     this.#init.log.info("address.interface-back", { ...whereOf(kept), result });
   }
@@ -426,7 +419,7 @@ export class AddressKeeper implements Startable {
       this.#reordered.add(one);
       this.#changeNext(one, async () => {
         try {
-          if (kept?.givenUp !== undefined || !this.#isOwnerForPeers()) return;
+          if (kept?.givenUp !== undefined || !this.#silence.isOwnerForPeers()) return;
           await network.addresses.remove(one.spec);
           await network.addresses.add(one.spec);
         } finally {
@@ -482,18 +475,8 @@ export class AddressKeeper implements Startable {
   #hasLapsed(kept: Kept): boolean {
     return this.#init.clock.nowMs() >= endOf(kept) - ADDRESS_LIMITS.earlyExpiryMs;
   }
+}
 
-  /** After this long without signs of life, the guard has removed the addresses or is about to. */
-  #mayBeRemoved(silentMs: number): boolean {
-    const { guardMs } = this.#init.config;
-    return (
-      this.#guard !== undefined && guardMs !== undefined && silentMs >= guardMs - ADDRESS_LIMITS.earlyGuardMs
-    );
-  }
-
-  /** Whether the peers have heard this node recently enough not to take over its addresses. */
-  #isOwnerForPeers(): boolean {
-    const { clock, config } = this.#init;
-    return clock.nowMs() - (this.#lastPulseMs ?? clock.nowMs()) < (this.#removedAfterMs() ?? config.deadMs);
-  }
+function whereOf({ spec }: Leased): { readonly address: string; readonly interface: string } {
+  return { address: spec.address, interface: spec.interface };
 }

@@ -1,5 +1,5 @@
 // The timing of held addresses: the times that the daemon sets for its cluster, and fixed limits.
-import { type AddressGuard, type Clock, pause, type StandardSchema } from "@systole/sdk";
+import type { StandardSchema } from "@systole/sdk";
 
 export interface AddressConfig {
   /** The kernel removes an address that was not renewed for this long. A multiple of 1000. Absent: addresses have no lease. */
@@ -112,7 +112,7 @@ export const ADDRESS_LIMITS = {
   earlyExpiryMs: 100,
   /** The guard's clock may be ahead of the daemon's by this much. */
   earlyGuardMs: 10,
-  /** How long a start waits for a guard that is still starting, and how often it looks. After that, service matters more. */
+  /** How long addresses wait for a guard that is still starting, and how often they look. After that, service matters more. */
   guardStartMs: 5000,
   guardPollMs: 20,
   /** An address counts as free if this many questions, `questionMs` apart, get no answer. */
@@ -146,14 +146,3 @@ export const ADDRESS_LIMITS = {
   /** The lease of a silent address is this much longer than `drainMs`. */
   silentMs: 60_000,
 } as const;
-
-/** A guard that is still starting would act late, and a busy machine can take seconds to start it. */
-export async function untilWatching(
-  guard: AddressGuard | undefined,
-  clock: Clock,
-  signal: AbortSignal,
-): Promise<void> {
-  const untilMs = clock.nowMs() + ADDRESS_LIMITS.guardStartMs;
-  while (guard?.view()?.state === "starting" && clock.nowMs() < untilMs && !signal.aborted)
-    await pause(clock, ADDRESS_LIMITS.guardPollMs, signal);
-}

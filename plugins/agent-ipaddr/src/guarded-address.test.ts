@@ -4,7 +4,8 @@ import { MemoryPulse, RecordingLogger, VirtualClock } from "@systole/sdk/testkit
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
 import { AddressKeeper } from "./address-keeper.js";
-import { FakeGuard, FakeNetwork } from "./testing/fake-network.js";
+import { PlannedMoves } from "./planned-move.js";
+import { FakeGuard, FakeHandover, FakeNetwork } from "./testing/fake-network.js";
 
 const signal = new AbortController().signal;
 const VIP: ResourceSpec = { name: "vip", args: ["10.0.0.100/24/eth0"], parameters: {} };
@@ -80,6 +81,33 @@ describe("a guarded address", () => {
     if (isCancelled) cancel.abort();
     await beat(KEEPALIVE_MS, beats);
     expect([(await started).ok, isHeld()]).toEqual([!isCancelled, !isCancelled]);
+  });
+
+  it("waits for a guard that is starting before a planned move adds it", async () => {
+    await agent.stop(VIP, signal);
+    const handover = new FakeHandover(network);
+    handover.ownerMac = "02:00:00:00:00:02";
+    const moves = new PlannedMoves({ handover, keeper, clock, log, drainMs: 1000 });
+    guard.state = "starting";
+    void new AddressAgent(network, keeper, log, undefined, moves).warm?.(VIP, signal, { handover: true });
+    await beat(KEEPALIVE_MS, 20);
+    expect(isHeld()).toBe(false);
+    guard.state = "watching";
+    await beat();
+    expect(isHeld()).toBe(true);
+  });
+
+  it("waits only once for a guard that does not get ready, and logs that", async () => {
+    await agent.stop(VIP, signal);
+    guard.state = "starting";
+    const started = agent.start(VIP, signal);
+    await beat(KEEPALIVE_MS, 60);
+    await started;
+    await agent.stop(VIP, signal);
+    void agent.start(VIP, signal);
+    await beat();
+    expect(isHeld()).toBe(true);
+    expect(log.of("address.guard-late")).toHaveLength(1);
   });
 
   it("stays registered with the guard if it could not be removed", async () => {

@@ -100,7 +100,3 @@ export function isDue(leased: Leased, lease: Lease | undefined, nowMs: number): 
   const renewedMs = Math.min(leased.renewedMs, endOf(leased) - lease.lifetimeMs);
   return nowMs - renewedMs >= lease.renewAfterMs;
 }
-
-export function whereOf({ spec }: Leased): { readonly address: string; readonly interface: string } {
-  return { address: spec.address, interface: spec.interface };
-}
