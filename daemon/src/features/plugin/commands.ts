@@ -69,14 +69,14 @@ const addCommandsForClusters: Commands = (plugin, terminal, machine) => {
   addOperation(plugin, "add", "install or upgrade a packed plugin on every node")
     .argument("<file>", "file of `plugin pack`")
     .option("--with <yaml>", "configuration of the plugin")
-    .option("--yes", "ask no question")
+    .option("--yes", "ask no questions")
     .addHelpText("after", ADD_HELP)
     .action(async (file: string, options: AddOptions) =>
       (await import("./add-and-remove.js")).addPlugin(machine, file, options, terminal),
     );
   addOperation(plugin, "remove", "remove a plugin from the configuration of every node")
     .argument("<name>", "as `plugin list` or `plugins` of systole.yaml has it")
-    .option("--yes", "ask no question")
+    .option("--yes", "ask no questions")
     .action(async (name: string, options: AddOptions) =>
       (await import("./add-and-remove.js")).removePlugin(machine, name, options, terminal),
     );

@@ -37,7 +37,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--replace-files", "replace files of the service that someone has written on another node")
     .option("--stop-services", "stop a service that runs with data on another node")
     .option("--keep-files", "do not copy the files of the service from this node to the others")
-    .option("--yes", "ask no question")
+    .option("--yes", "ask no questions")
     .addHelpText("after", ADD_HELP)
     .action(async (options: AddOptions) => (await import("./add.js")).add(machine, options, terminal));
   addOperation(program, "remove", "stop a group, an address or a service, and remove it from the cluster")
@@ -45,7 +45,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--address <address>", "address; repeatable", collect)
     .option("--service <name>", "service, also if a group has its name; repeatable", collect)
     .option("--group <name>", "remove them only from this group; alone, remove the group")
-    .option("--yes", "ask no question")
+    .option("--yes", "ask no questions")
     .addHelpText("after", REMOVE_HELP)
     .action(async (names: readonly string[], options: RemoveOptions) =>
       (await import("./remove.js")).remove(machine, names, options, terminal),

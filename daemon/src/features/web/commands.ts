@@ -50,14 +50,14 @@ function setupCommands(machine: Machine, parent: Command, terminal: Terminal): v
     )
     .option("--port <number>", "port of the page; at first 9664", wholeNumber(1024, 65_535))
     .option("--probe <url>", "port for load balancers, as for `systole web`; repeatable", collect)
-    .option("--yes", "ask no question")
+    .option("--yes", "ask no questions")
     .addHelpText("after", ENABLE_HELP)
     .action(async (options: EnableOptions) =>
       (await import("./enable.js")).enable(machine, options, terminal),
     );
   addOperation(parent, "disable", "stop the page on every node, and delete its certificate and logins")
     .option("--user <name>", "only delete this user")
-    .option("--yes", "ask no question")
+    .option("--yes", "ask no questions")
     .action(async (options: DisableOptions) =>
       (await import("./enable.js")).disable(machine, options, terminal),
     );

@@ -142,7 +142,7 @@ const Group = mapping({
   ),
   prefer: optional(
     Prefer,
-    "Nodes that should run the group: in their order, `[alpha, bravo]`, or with scores, `{ alpha: 100, bravo: 50 }`. Without it, the first node of `nodes`. The first is the home node of the group.",
+    "Nodes that should run the group: in their order, `[alpha, bravo]`, or with scores, `{ alpha: 100, bravo: 50 }`. With `policy: haresources` the first is the home node of the group, by default the first of `nodes`.",
   ),
   never: optional(Names, "Nodes that must not run the group, e.g. `[charlie]`."),
   rules: optional(
