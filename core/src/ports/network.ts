@@ -269,7 +269,7 @@ export interface GuardedAddress extends Pick<AddressSpec, "address" | "prefixLen
 }
 
 export interface AddressGuardView {
-  /** `down`: the guard is not running. */
+  /** `down`: the guard is not running, and is not about to start. */
   readonly state: "starting" | "watching" | "down";
   /** The guard removes the addresses after this much silence. */
   readonly afterMs: number;

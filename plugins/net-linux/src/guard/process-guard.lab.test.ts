@@ -122,8 +122,14 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)(
 
     if (isFirst)
       it("is restarted when it is killed, and gets all addresses again", async () => {
+        const states = new Set();
         started[0]?.kill("SIGKILL");
-        await eventually("another one", () => started.length === 2 && guard.view()?.state === "watching");
+        await eventually("another one", () => {
+          states.add(guard.view()?.state);
+          return started.length === 2 && guard.view()?.state === "watching";
+        });
+        // An address waits only for a guard that is starting.
+        expect(states).toEqual(new Set(["watching", "starting"]));
         expect(log.of("guard.ended")[0]?.fields).toMatchObject({
           signal: "SIGKILL",
           againAfterMs: GUARD_LIMITS.restartMs,

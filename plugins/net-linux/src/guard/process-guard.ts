@@ -57,6 +57,8 @@ export class ProcessGuard implements AddressGuard {
   #former: { readonly pids: readonly number[]; readonly atMs: number } = { pids: [], atMs: 0 };
   #endsMs: readonly number[] = [];
   #restarts = 0;
+  /** While no guard process runs: the next one follows only after a long pause. Otherwise the guard counts as starting. */
+  #isFailing = false;
   #restart: NodeJS.Timeout | undefined;
   /** Whether to start the guard in a systemd unit of its own. Becomes false if that fails; the guard then runs in the daemon's service. */
   #apart = true;
@@ -130,8 +132,9 @@ export class ProcessGuard implements AddressGuard {
   view(): AddressGuardView | undefined {
     if (this.#afterMs === undefined) return undefined;
     const pid = this.#watching?.child.pid;
+    const isDown = this.#watching === undefined && this.#isFailing;
     return {
-      state: this.#watching === undefined ? "down" : this.#watching.ready ? "watching" : "starting",
+      state: isDown ? "down" : this.#watching?.ready === true ? "watching" : "starting",
       afterMs: this.#afterMs,
       ...(pid !== undefined && { pid }),
       restarts: this.#restarts,
@@ -210,6 +213,7 @@ export class ProcessGuard implements AddressGuard {
     const { pid, exitCode, signalCode } = watching.child;
     const { pauseMs, endsMs, isSlow } = judgeEnd(this.#endsMs, monotonicMs());
     this.#endsMs = endsMs;
+    this.#isFailing = isSlow;
     const fields = { pid, code: exitCode, signal: signalCode, againAfterMs: pauseMs };
     if (isSlow) reportTo(this.#log)("guard.failing", fields);
     else this.#log.warn("guard.ended", fields);
