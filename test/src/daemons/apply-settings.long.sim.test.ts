@@ -91,6 +91,25 @@ it("passes through timings that go with both, if the new keepalive is too long f
   await atRest();
 });
 
+it.each([
+  [
+    { keepalive: "200ms", deadtime: "3s" },
+    { keepalive: "4s", deadtime: "14s" },
+  ],
+  [
+    { keepalive: "4000ms", deadtime: "14000ms" },
+    { keepalive: "200ms", deadtime: "3s" },
+  ],
+  [{ keepalive: "4000ms", deadtime: "14000ms" }, undefined],
+])("goes from %j to %j, although the timings between keep a value as it is written", async (...both) => {
+  const { bravo, all, atRest } = await three();
+  for (const timings of both) {
+    await set(bravo, { timings }).must("apply");
+    for (const one of all) expect(fileOf(one).timings).toEqual(timings);
+    await atRest();
+  }
+});
+
 it("adds a network, gives one up only if all stay heard, and rolls back", async () => {
   const { alpha, bravo, charlie, all, atRest } = await three();
   const nodesWith = (entry: (one: Machine) => object) =>

@@ -34,6 +34,7 @@ import {
   isOfCluster,
   secretFilesIn,
   startSettingsOf,
+  valuesIn,
 } from "../../../node/reconfigure/start-settings.js";
 
 /** What a file changes of the start settings. */
@@ -313,9 +314,10 @@ async function applySettings(
     keepaliveMs: Math.max(before?.keepaliveMs ?? 0, after?.keepaliveMs ?? 0),
   });
   const halfway = withChanges(file.text, between ?? []);
-  const edit = editOf(
-    between === undefined ? changes : changesBetween(machine.installation, running.text, halfway),
-  );
+  const first = between === undefined ? changes : changesBetween(machine.installation, running.text, halfway);
+  // The first edit names every setting of the change, because the operator's file has the final values already, and must get those of this edit.
+  const postponed = changes.filter((one) => !hasPath(first, one));
+  const edit = editOf([...first, ...valuesIn(running.text, postponed)]);
   const { author = newAuthor(machine), undo, force } = given;
   const isAlike = isAgreedAlike(machine.installation, running.text, file.text);
   const commits = running.recorded !== undefined && (running.recorded !== "nothing" || !isAlike);
