@@ -53,6 +53,21 @@ describe("when the nodes do not hear each other", () => {
     },
   );
 
+  it.each(["master>cluster1", "cluster1>master"])(
+    "nothing moves when only %s is cut, whichever node reaches the witness sooner",
+    (way) => {
+      for (let seed = 1; seed <= 10; seed += 1) {
+        cluster = bootServing({ isolation: "release", witness: newWitness(), failback: "off", seed });
+        cluster.operations.length = 0;
+        cluster.cuts.add(way);
+        cluster.run(2 * TTL_MS);
+        cluster.heal();
+        cluster.run(2 * DEAD_MS);
+        expect(cluster.operations.filter((line) => / (start|stop) /.test(line))).toEqual([]);
+      }
+    },
+  );
+
   it("nothing moves when they hear each other again, and the lease is returned", () => {
     cluster.cut("master", "cluster1");
     cluster.run(2 * TTL_MS);

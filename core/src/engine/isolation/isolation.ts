@@ -65,6 +65,11 @@ const UNJUDGED: Standing = { rule: "in-company", serves: true, take: "yes", why:
 
 export class IsolationWatch {
   private readonly patience: Patience;
+  /**
+   * If only the frames to an idle node are lost, its peer learns of the cut from the report that this node sends after `silentAfterMs`. The idle node
+   * leaves half of the time until deadtime to the peer's question, and has the other half for its own.
+   */
+  private readonly patienceInRace: Patience;
   private readonly poll: QuorumPoll | undefined;
   private standing: Standing = UNJUDGED;
   /** What the last event reported. */
@@ -87,6 +92,7 @@ export class IsolationWatch {
     const { self, nextId, emit, deadMs = 0 } = init;
     const nodes = (): readonly string[] => this.voting();
     this.patience = patienceOf(init.keepaliveMs, deadMs, init.quorum);
+    this.patienceInRace = { ...this.patience, idleAskAfterMs: (this.patience.silentAfterMs + deadMs) / 2 };
     const answerWithinMs = this.patience.silentAfterMs - this.patience.askAfterMs;
     const isCutOff = (): boolean => this.cutOff;
     const poll = { self, nodes, isCutOff, deadMs, answerWithinMs, nextId, emit };
@@ -187,7 +193,8 @@ export class IsolationWatch {
     )
       this.newcomer = undefined;
     const counted = nodes.filter(({ name }) => name !== this.newcomer);
-    const seen = observe(this.init.lease?.counted(counted) ?? counted, ears, this.patience, watched, nowMs);
+    const patience = this.racesForLease() ? this.patienceInRace : this.patience;
+    const seen = observe(this.init.lease?.counted(counted) ?? counted, ears, patience, watched, nowMs);
     const abstains = watched.idle && this.init.record?.abstains() === true;
     this.poll?.tick(seen.doubtful && !abstains, seen.certain, watched.idle, nowMs);
     const quorum = this.verdict(seen, nowMs);
@@ -208,6 +215,13 @@ export class IsolationWatch {
     this.pinged = seen.pinged;
     this.settle(row, seen, nowMs, silently);
     return this.standing;
+  }
+
+  /** Whether the quorum may go to whichever of two nodes asks first. */
+  private racesForLease(): boolean {
+    const { quorum, voting } = this.init;
+    const mayBeLease = voting === undefined || (voting.witnesses ?? []).length > 0;
+    return quorum && mayBeLease && this.members().length === 2;
   }
 
   /** Returns whether the lease has lapsed. `side`: the peers for which the quorum is granted. */
