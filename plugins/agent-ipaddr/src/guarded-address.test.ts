@@ -97,6 +97,19 @@ describe("a guarded address", () => {
     expect(isHeld()).toBe(true);
   });
 
+  it("waits for each start of the guard", async () => {
+    for (let count = 0; count < 2; count += 1) {
+      await agent.stop(VIP, signal);
+      guard.state = "starting";
+      void agent.start(VIP, signal);
+      await beat(KEEPALIVE_MS, 20);
+      expect(isHeld()).toBe(false);
+      guard.state = "watching";
+      await beat(KEEPALIVE_MS, 60);
+      expect(isHeld()).toBe(true);
+    }
+  });
+
   it("waits only once for a guard that does not get ready, and logs that", async () => {
     await agent.stop(VIP, signal);
     guard.state = "starting";

@@ -13,8 +13,8 @@ export class Silence {
   readonly #init: SilenceInit;
   #guard: AddressGuard | undefined;
   #lastPulseMs: number | undefined;
-  /** All addresses share one wait for each start of the guard, so a guard that hangs delays a group once. */
-  #wait: { readonly restarts: number; readonly untilMs: number; isLogged: boolean } | undefined;
+  /** All addresses share one wait for as long as the guard is starting, so a guard that hangs delays a group once. */
+  #wait: { readonly untilMs: number; isLogged: boolean } | undefined;
 
   constructor(init: SilenceInit) {
     this.#init = init;
@@ -38,12 +38,8 @@ export class Silence {
   async untilGuarded(signal: AbortSignal): Promise<void> {
     const { clock, log, config } = this.#init;
     const { guardStartMs, guardPollMs } = ADDRESS_LIMITS;
-    while (config.leaseMs === undefined && !signal.aborted) {
-      const view = this.#guard?.view();
-      if (view?.state !== "starting") return;
-      const { restarts } = view;
-      if (this.#wait?.restarts !== restarts)
-        this.#wait = { restarts, untilMs: clock.nowMs() + guardStartMs, isLogged: false };
+    while (config.leaseMs === undefined && this.#isGuardStarting() && !signal.aborted) {
+      this.#wait ??= { untilMs: clock.nowMs() + guardStartMs, isLogged: false };
       if (clock.nowMs() >= this.#wait.untilMs) {
         if (!this.#wait.isLogged) log.warn("address.guard-late", { waitedMs: guardStartMs });
         this.#wait.isLogged = true;
@@ -58,6 +54,7 @@ export class Silence {
     const silentMs = nowMs - (this.#lastPulseMs ?? nowMs);
     this.#lastPulseMs = nowMs;
     this.#guard?.feed();
+    if (this.#wait !== undefined && !this.#isGuardStarting()) this.#wait = undefined;
     return silentMs;
   }
 
@@ -78,6 +75,10 @@ export class Silence {
   isOwnerForPeers(): boolean {
     const { clock, config } = this.#init;
     return clock.nowMs() - (this.#lastPulseMs ?? clock.nowMs()) < (this.#removedAfterMs() ?? config.deadMs);
+  }
+
+  #isGuardStarting(): boolean {
+    return this.#guard?.view()?.state === "starting";
   }
 
   /** After this long without signs of life, the kernel or the guard removes the addresses. Undefined: never. */
