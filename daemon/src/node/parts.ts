@@ -21,7 +21,7 @@ import { journalDirectory } from "./journal/read-journal.js";
 import { type KnownPlugins, loadPlugins } from "./plugins/load-plugins.js";
 import { PluginGuard } from "./plugins/plugin-guard.js";
 import { runningBy, type ExamineRequest } from "./reconfigure/configuration-change.js";
-import { examineInSubprocess } from "./reconfigure/examine-subprocess.js";
+import { Examinations } from "./reconfigure/examine-subprocess.js";
 import { Reloads } from "./reconfigure/reload.js";
 import { RunningConfiguration } from "./reconfigure/running-configuration.js";
 import type { StartingConfiguration } from "./reconfigure/starting-configuration.js";
@@ -146,9 +146,11 @@ export const InEffect = definePart(
   },
 );
 
+export const ExaminationsPart = definePart([Surroundings], ({ machine }) => new Examinations(machine));
+
 export const ReloadsPart = definePart(
-  [Surroundings, Options, Started, JournalPart, OutboxPart, EventsPart, InEffect],
-  ({ machine, host, facts }, options, loaded, journal, outbox, log, current) => {
+  [Surroundings, Options, Started, JournalPart, OutboxPart, EventsPart, InEffect, ExaminationsPart],
+  ({ machine, host, facts }, options, loaded, journal, outbox, log, current, examinations) => {
     const configuration = new RunningConfiguration(machine, {
       options: loadOptions(options),
       running: { ...runningBy(loaded), agreed: loaded.agreed },
@@ -157,7 +159,7 @@ export const ReloadsPart = definePart(
       stateDirectory: options.stateDir,
       examine: async (request) =>
         facts === undefined
-          ? examineInSubprocess(machine, request)
+          ? examinations.examine(request)
           : (await import("./reconfigure/examine.js")).examine(machine, request, facts),
       log,
       holds: (model) => {

@@ -29,6 +29,7 @@ import {
   LogPart,
   JournalPart,
   EventsPart,
+  ExaminationsPart,
   ReloadsPart,
   OutboxPart,
   Started,
@@ -142,6 +143,7 @@ async function serve(parts: Parts): Promise<number> {
     await parts.get(OutboxPart).close();
     await journal.close();
     await sockets?.close(result);
+    await parts.get(ExaminationsPart).close();
     systemd?.close();
     endListening();
   }

@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { daemons } from "./in-test.js";
 import { installScript } from "./machine/scripts.js";
+import { stop } from "./operator.js";
 import { ADDRESS } from "./simulated-daemons.js";
 
 it("waits for the check of each resource, and reports a group that has stopped", async () => {
@@ -28,4 +29,14 @@ it("fails when the new daemon has begun anew", async () => {
   // The new daemon stands still for longer than deadtime.
   alpha.daemon?.own(() => world.after(0, () => alpha.daemon && world.after(20_000, alpha.daemon.block())));
   await expect(alpha.must("restart-daemon")).rejects.toThrow(/with 1:\n.*started too late/);
+});
+
+it("leaves no examination running if the new daemon is stopped at once", async () => {
+  const cluster = await daemons(2, { hasSystemd: false });
+  const { alpha } = cluster;
+  void alpha.systole("restart-daemon");
+  await cluster.until(() => alpha.process("examine-configuration") !== undefined);
+  alpha.process("examine-configuration")?.block();
+  await stop(alpha);
+  expect(alpha.process("examine-configuration")).toBeUndefined();
 });

@@ -12,10 +12,45 @@ const EXAMINE_MS = 25_000;
 const CHARACTERS_PER_SECOND = 200_000;
 const MAX_EXAMINED_BYTES = 128 * 1024 * 1024;
 
-/** Throws `CONFIG_INVALID` if the process fails, with the end of its stderr as the reason. */
-export async function examineInSubprocess(machine: Machine, request: ExamineRequest): Promise<Examined> {
+export class Examinations {
+  private readonly closing = new AbortController();
+  private readonly running = new Set<Promise<Examined>>();
+
+  constructor(private readonly machine: Machine) {}
+
+  /**
+   * Throws `CONFIG_INVALID` if the process fails, with the end of its stderr as the reason. After `close` there is no outcome: a failure would make
+   * the ending daemon fall back to another configuration.
+   */
+  async examine(request: ExamineRequest): Promise<Examined> {
+    const { signal } = this.closing;
+    const examined = examineInSubprocess(this.machine, request, signal);
+    this.running.add(examined);
+    await Promise.allSettled([examined]);
+    this.running.delete(examined);
+    return signal.aborted ? new Promise(() => undefined) : examined;
+  }
+
+  /** Ends the processes that still run. */
+  async close(): Promise<void> {
+    this.closing.abort();
+    await Promise.allSettled(this.running);
+  }
+}
+
+async function examineInSubprocess(
+  machine: Machine,
+  request: ExamineRequest,
+  signal: AbortSignal,
+): Promise<Examined> {
   const timeoutMs = EXAMINE_MS + 1000 * Math.floor(JSON.stringify(request).length / CHARACTERS_PER_SECOND);
-  const options = { input: request, cwd: resolve("."), timeoutMs, maxOutputBytes: MAX_EXAMINED_BYTES };
+  const options = {
+    input: request,
+    cwd: resolve("."),
+    timeoutMs,
+    maxOutputBytes: MAX_EXAMINED_BYTES,
+    signal,
+  };
   const { exitCode, document, stderr, timedOut } = await runSystole(
     machine,
     ["examine-configuration"],
