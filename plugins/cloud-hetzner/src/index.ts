@@ -60,7 +60,8 @@ export default definePlugin({
     };
     host.provide(Servers, "servers", {
       inject: [ClusterAccess, Attributes, Clock],
-      create: (...services) => new ClusterMachines(ownId, ...services),
+      create: (cluster, attributes, clock) =>
+        new ClusterMachines(ownId, cluster, attributes, clock, new HetznerApi({ ...config, token, clock })),
     });
     host.provide(Cloud, "hetzner", {
       inject: [Servers, Clock],

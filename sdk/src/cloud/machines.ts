@@ -15,6 +15,15 @@ export interface Machines {
   /** Rejects with a `CloudError` if it is not known. */
   idOf(node: string, signal: AbortSignal): Promise<string>;
   nodeOf(id: string): string | undefined;
+  /** Whether the provider has once shown that machine to the credentials of this node. Absent: that is not recorded. */
+  wasShown?(id: string): Promise<boolean>;
+}
+
+/** The part of a provider's API that proves that a machine belongs to an account. */
+interface Account {
+  credentials(): Promise<string>;
+  /** Rejects unless the provider shows the machine. */
+  getPower(machine: string, signal: AbortSignal): Promise<unknown>;
 }
 
 /** For a function, whose configuration has the id of each node. */
@@ -29,6 +38,8 @@ export function listedMachines(ids: ReadonlyMap<string, string>): Machines {
 }
 
 const ATTRIBUTE = "cloud.machine";
+/** A digest of the machine's id and of the credentials to which the provider has shown it. */
+const PROOF_ATTRIBUTE = "cloud.proof";
 const PUBLISH_MS = { first: 250, longest: 30_000 } as const;
 const METADATA_MS = 3000;
 
@@ -45,6 +56,7 @@ export class ClusterMachines implements Machines, Startable {
     private readonly cluster: ClusterAccess,
     private readonly attributes: Attributes,
     private readonly clock: Clock,
+    private readonly account?: Account,
   ) {}
 
   async start(): Promise<void> {
@@ -78,12 +90,25 @@ export class ClusterMachines implements Machines, Startable {
     return this.nodes().find((node) => this.#recorded(node) === id);
   }
 
+  async wasShown(id: string): Promise<boolean> {
+    const [node, proof] = [this.nodeOf(id), await this.#proofOf(id)];
+    return node !== undefined && proof !== undefined && proof === this.#recorded(node, PROOF_ATTRIBUTE);
+  }
+
+  /** Undefined: there are no credentials. */
+  async #proofOf(id: string): Promise<string | undefined> {
+    const credentials = await this.account?.credentials().catch(() => undefined);
+    if (credentials === undefined) return undefined;
+    const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(`${id} ${credentials}`));
+    return new DataView(digest).getBigUint64(0).toString(16);
+  }
+
   async #own(signal: AbortSignal): Promise<string> {
     return (this.#ownId ??= await this.askOwnId(signal));
   }
 
-  #recorded(node: string): string | undefined {
-    return this.attributes.view().forever[node]?.[ATTRIBUTE];
+  #recorded(node: string, name = ATTRIBUTE): string | undefined {
+    return this.attributes.view().forever[node]?.[name];
   }
 
   async #publish(signal: AbortSignal): Promise<void> {
@@ -91,9 +116,16 @@ export class ClusterMachines implements Machines, Startable {
       await pause(this.clock, pauseMs, signal);
       if (signal.aborted) return;
       const { node } = this.cluster.view();
-      const value = await this.#own(signal).catch(() => undefined);
-      if (value !== undefined && value !== this.#recorded(node))
-        await this.attributes.write({ node, lifetime: "forever", name: ATTRIBUTE, value }, signal);
+      const write = (name: string, value: string): Promise<unknown> =>
+        this.attributes.write({ node, lifetime: "forever", name, value }, signal);
+      const id = await this.#own(signal).catch(() => undefined);
+      if (id === undefined) continue;
+      if (id !== this.#recorded(node)) await write(ATTRIBUTE, id);
+      const proof = await this.#proofOf(id);
+      if (proof === undefined || proof === this.#recorded(node, PROOF_ATTRIBUTE)) continue;
+      const power = await this.account?.getPower(id, signal).catch(() => undefined);
+      // The credentials may have been replaced during the call.
+      if (power !== undefined && proof === (await this.#proofOf(id))) await write(PROOF_ATTRIBUTE, proof);
     }
   }
 }

@@ -101,7 +101,8 @@ export class PowerDevice implements FenceDevice {
 
   /** A wrong id, and credentials of another account, give the same error. So the machine must have been there, and another one must still be. */
   private async isDeleted(machine: string, error: unknown, signal: AbortSignal): Promise<boolean> {
-    if (this.power.isNotFound?.(error) !== true || !this.seen.has(machine)) return false;
+    if (this.power.isNotFound?.(error) !== true) return false;
+    if (!this.seen.has(machine) && (await this.machines.wasShown?.(machine)) !== true) return false;
     const answers = await Promise.allSettled(
       this.machines.nodes().map(async (node) => {
         const id = await this.machines.idOf(node, signal);
