@@ -8,6 +8,11 @@ export function isLive({ state }: Pick<NodeView, "state">): boolean {
   return state === "up" || state === "active";
 }
 
+/** The node is known to live only from what others say of it. */
+export function isRelayed(node: NodeView): boolean {
+  return isLive(node) && node.links.length > 0 && node.links.every(({ state }) => state === "dead");
+}
+
 /** The node has left the cluster in order, so it runs nothing. */
 export function hasLeft({ state, reason }: Pick<NodeView, "state" | "reason">): boolean {
   return state === "dead" && reason === "stopped";

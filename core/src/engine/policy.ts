@@ -30,7 +30,7 @@ import { type LeftWatchdog, WatchdogFencing } from "./fencing/watchdog-fencing.j
 import type { HostFacts, Picture } from "./forecast/forecast.js";
 import { HomeStrategy } from "./home/home-strategy.js";
 import { IsolationWatch } from "./isolation/isolation.js";
-import { isLive, peersIn } from "./nodes.js";
+import { isLive, isRelayed, peersIn } from "./nodes.js";
 import { encodeReport, REPORT_FIELD } from "./ownership/claim-report.js";
 import { cleanUp } from "./ownership/cleanup.js";
 import type { LeftGroup } from "./ownership/group-claim.js";
@@ -277,7 +277,9 @@ class Policy implements PolicyMachine {
       const why = this.#hasFenceDevices ? host.fenceFailures?.get(node) : ofWatchdog;
       return why === undefined ? [] : [[node, why] as const];
     });
+    const relayed = nodes.filter(isRelayed).map(({ name }) => name);
     const picture = this.placement.picture(this.groups.all, world, {
+      ...(relayed.length > 0 && { relayed }),
       gaveWay: [...ownership.givingWay.by],
       silence: host.silence,
       leaseHolder: isolation.leaseHolder(),

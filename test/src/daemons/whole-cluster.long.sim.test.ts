@@ -103,6 +103,20 @@ it("fetches a long journal whole with the membership swim", async () => {
   expect((await charlie.must("events --node bravo --json")).match(/old\.entry/g)?.length).toBe(OLD_ENTRIES);
 });
 
+it("forecasts with the membership swim that two nodes lose each other with the third", async () => {
+  const rules =
+    "membership: swim\npolicy: placement\nplugins: [{ use: membership-swim }, { use: quorum-majority }]\nquorum: [majority]";
+  const { cluster, charlie, all } = await withFiles(3, sharedKey(3, rules));
+  const risksOn = async (one: typeof charlie) => (await one.status()).forecast?.flatMap(({ risks }) => risks);
+  expect(await risksOn(charlie)).toEqual([]);
+  cluster.lan.cut(["alpha"], ["bravo"]);
+  await cluster.pass(30_000);
+  for (const one of all) expect(await risksOn(one)).toMatchObject([{ without: "charlie", cause: "quorum" }]);
+  charlie.cutPower();
+  await cluster.pass(30_000);
+  expect(cluster.servers()).toEqual([]);
+});
+
 it("records more than fits into a datagram, and answers calls, on a path that loses one packet in 20", async () => {
   const { cluster, charlie, all, deaths } = await joined(3);
   cluster.lan.drop((_from, _to, port) => port === "udp/694" && cluster.world.random.chance(0.05));

@@ -70,7 +70,7 @@ export class Forecaster {
     const order = [...new Set([...rules.nodes.map(({ name }) => name), ...present])];
     this.standpoints = order
       .filter((node) => present.includes(node))
-      .map((node) => told.find((one) => one.node === node) ?? { ...standpoint, node });
+      .map((node) => told.find((one) => one.node === node) ?? presumed(standpoint, node));
     const [widest = standpoint] = this.standpoints.toSorted(
       (one, other) => other.present.length - one.present.length,
     );
@@ -208,6 +208,11 @@ export class Forecaster {
       });
     });
   }
+}
+
+/** What a peer is taken to see. A cut of this node is none of that peer. */
+function presumed(own: Standpoint, node: string): Standpoint {
+  return node === own.node ? own : { ...own, node, relayed: undefined };
 }
 
 /** The same for the standpoint that a peer is taken to have, and for one that it has told. */

@@ -20,6 +20,8 @@ export interface Standpoint {
   readonly node: string;
   /** That node, and the peers that it reaches. */
   readonly present: readonly string[];
+  /** Those of them that it reaches only through another node. Absent: none. */
+  readonly relayed?: readonly string[] | undefined;
   /** Nodes that have left, and do not count until they return. */
   readonly gaveWay: readonly string[];
   readonly roll: Roll;
@@ -71,10 +73,11 @@ function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]): read
  */
 export function prospectsOf(
   rules: QuorumRules,
-  standpoints: readonly Standpoint[],
+  before: readonly Standpoint[],
   losses: readonly Loss[],
 ): readonly Prospects[] {
   const gone = goneAfter(losses);
+  const standpoints = withoutRelays(before, gone);
   const left = standpoints.filter(({ node }) => !gone.includes(node));
   const holder = holderAmong(left);
   const askers = left.filter(
@@ -92,6 +95,23 @@ export function prospectsOf(
     ...victims.map((name) => ({ how: "lost", name }) as const),
   ]);
   return [...all, ...fenced.map((one) => ({ ...one, outcasts: [...one.outcasts, ...victims] }))];
+}
+
+/** Two nodes lose each other with the last node through which they are in touch. */
+function withoutRelays(standpoints: readonly Standpoint[], gone: readonly string[]): readonly Standpoint[] {
+  const cuts = standpoints.flatMap(({ node, relayed = [] }) => relayed.map((peer) => [node, peer]));
+  if (cuts.length === 0) return standpoints;
+  const isCut = (one: string, other: string): boolean =>
+    cuts.some((cut) => cut.includes(one) && cut.includes(other));
+  return standpoints.map((one) => {
+    const { node, present } = one;
+    const isLost = (peer: string): boolean => {
+      if (peer === node || !isCut(node, peer)) return false;
+      const relays = present.filter((third) => !isCut(node, third) && !isCut(third, peer));
+      return relays.length > 0 && relays.every((third) => gone.includes(third));
+    };
+    return { ...one, present: present.filter((peer) => !isLost(peer)) };
+  });
 }
 
 function holderAmong(standpoints: readonly Standpoint[]): string | undefined {

@@ -13,6 +13,7 @@ const Names = v.array(v.string());
 export const PeerStandpoint: v.GenericSchema<Standpoint> = v.object({
   node: v.string(),
   present: Names,
+  relayed: v.optional(Names),
   gaveWay: Names,
   roll: v.object({
     voters: v.record(v.string(), v.number()),
