@@ -30,6 +30,8 @@ export const LIMITS = {
   urgentStopMs: 200,
   /** In a planned change, the old node waits at most this long for the new one to prepare the group, beyond the time limits of its starts, and again to start it. */
   handoverMs: 60_000,
+  /** A planned change waits at most this long for the trial of new resources. On a node that stays, the time limits of the starts are added. */
+  awaitTrialMs: 30_000,
   /**
    * A node that leaves waits at most this long for the coordinator to give its groups to other nodes, or `handoverMs` while the coordinator
    * reads the configuration. A group also moves after `claimMs` to a node that could not prepare it.

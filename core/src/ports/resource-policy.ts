@@ -419,8 +419,6 @@ export interface PolicyView {
   readonly groups: readonly GroupView[];
   /** The groups that one node has offered or released to another, which has not started them yet. Absent: none. */
   readonly handovers?: readonly string[];
-  /** The groups that go on serving while their node tries a change of their resources. Absent: none. */
-  readonly trials?: readonly string[];
   /** Nodes that must be fenced and have not been fenced yet. Absent: none. */
   readonly fencing?: readonly FenceCaseView[];
   /** Of every node, this one first. Absent: no fence ends in the watchdog. */

@@ -203,30 +203,22 @@ function placesOf({ stateDirectory, runDirectory, logFiles }: ComposeOptions): r
 const MOVES: readonly OperatorRequest["kind"][] = ["standby", "takeover", "move", "cleanup", "record"];
 
 async function prepareMove(
-  machine: Machine,
   cluster: Cluster,
   request: OperatorRequest,
   steps: ClusterHandle["beforeMoves"],
 ): Promise<void> {
-  let view = cluster.view();
-  if (view.trials !== undefined) {
-    const { awaitTrials } = await import("./reconfigure/moves-and-changes.js");
-    await awaitTrials(machine.clock, request, () => cluster.view());
-    view = cluster.view();
-  }
-  const hasObstacles = view.groups.some(({ obstacles }) => obstacles !== undefined);
+  const hasObstacles = cluster.view().groups.some(({ obstacles }) => obstacles !== undefined);
   await Promise.all([...steps].map((prepare) => prepare(request, hasObstacles)));
 }
 
 async function leave(
-  machine: Machine,
   cluster: Cluster,
   companions: Companions,
   steps: ClusterHandle["beforeMoves"],
 ): ReturnType<Cluster["request"]> {
   companions.leaving();
   // No error may prevent a stop.
-  await prepareMove(machine, cluster, { kind: "stop" }, steps).catch(() => undefined);
+  await prepareMove(cluster, { kind: "stop" }, steps).catch(() => undefined);
   return cluster.request({ kind: "stop" });
 }
 
@@ -252,8 +244,8 @@ function handleOf(
     setObstacles: (reasons) => cluster.setObstacles(reasons),
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look(options?.anew)),
     request: async (request) => {
-      if (request.kind === "stop") return leave(machine, cluster, companions, beforeMoves);
-      if (MOVES.includes(request.kind)) await prepareMove(machine, cluster, request, beforeMoves);
+      if (request.kind === "stop") return leave(cluster, companions, beforeMoves);
+      if (MOVES.includes(request.kind)) await prepareMove(cluster, request, beforeMoves);
       return cluster.request(request);
     },
     fencing: cluster.fencing,
@@ -280,7 +272,7 @@ function handleOf(
     changeKeys: (request) => cluster.changeKeys(request),
     depart: (how) => cluster.depart(how),
     stop: async () => {
-      leaving ??= leave(machine, cluster, companions, beforeMoves);
+      leaving ??= leave(cluster, companions, beforeMoves);
       await leaving;
       await done;
     },

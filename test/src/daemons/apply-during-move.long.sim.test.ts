@@ -4,11 +4,12 @@ import { expect, it } from "vitest";
 import { expectNoLoss } from "./client.js";
 import { joined } from "./clusters.js";
 import { installScript } from "./machine/scripts.js";
-import { set } from "./operator.js";
+import { set, start, stop } from "./operator.js";
 import { ADDRESS } from "./simulated-daemons.js";
 
 const START_MS = 8000;
 const DRAIN_MS = 3000;
+const HOME = { prefer: ["charlie", "alpha"], failback: "auto" };
 const UNDONE = { code: 1, err: expect.stringContaining("the change was undone") };
 const web = (...services: string[]) => ({
   groups: { web: { resources: [`${ADDRESS}/24`, ...services, "nginx"] } },
@@ -58,6 +59,55 @@ it.each([
   expect(await applied).toMatchObject(UNDONE);
   await cluster.pass(DRAIN_MS);
 });
+
+it.each([0, 500, 1500, 3000])("undoes a change on a node %i ms after a failback is due", async (ms) => {
+  const { cluster, alpha, bravo, servedBy } = await serving();
+  const homed = (...services: string[]) => {
+    const { groups, resources } = web(...services);
+    return {
+      resources,
+      groups: { web: { ...groups.web, ...HOME } },
+    };
+  };
+  await stop(cluster.charlie);
+  await set(alpha, homed("shop")).must("apply");
+  await start(cluster.charlie);
+  await cluster.pass(ms);
+  expect(await set(bravo, homed("flawed", "shop")).systole("apply")).toMatchObject(UNDONE);
+  await servedBy("charlie");
+  await cluster.pass(DRAIN_MS);
+});
+
+it.each(["web", "side"])(
+  "lets the failback of two joined groups wait for a slow new service of %s",
+  async (changed) => {
+    const { cluster, alpha, charlie, servedBy } = await joined(3, (one) => {
+      installScript(one, "shop", [], 8080, 15_000);
+      installScript(one, "cache", [], 8081);
+    });
+    const having = (...added: string[]) => ({
+      groups: Object.fromEntries(
+        Object.entries({ web: [`${ADDRESS}/24`, "nginx"], side: ["cache"] }).map(([name, resources]) => [
+          name,
+          { ...HOME, resources: name === changed ? [...resources, ...added] : resources },
+        ]),
+      ),
+      resources: Object.fromEntries(
+        ["cache", ...added].map((name) => [name, { agent: `heartbeat:${name}`, handover: true }]),
+      ),
+      constraints: [{ together: ["web", "side"] }],
+    });
+    await stop(charlie);
+    await set(alpha, having()).must("apply");
+    expectNoLoss(cluster, "alpha", "charlie");
+    const applied = set(alpha, having("shop")).must("apply");
+    await cluster.pass(3000);
+    await start(charlie);
+    await applied;
+    await servedBy("charlie");
+    await cluster.pass(DRAIN_MS);
+  },
+);
 
 it("changes nothing if the move outlasts the command", async () => {
   const { cluster, alpha, bravo, charlie } = await serving();

@@ -313,7 +313,7 @@ export class GroupClaim {
 
   /** The group runs here only until other groups have stopped, or until it is handed over. */
   isOnItsWayOut(): boolean {
-    return this.comesDown || this.runner.handover.isIn("offered", "demoting");
+    return this.comesDown || this.runner.handover.isIn("awaiting-trial", "offered", "demoting");
   }
 
   report(): GroupReport {

@@ -3,6 +3,7 @@
 //
 // On the old node:
 //   stage           what holds                                                   it ends when
+//   awaiting-trial  it serves, and tries new resources of it or a bound group    they have passed, or the change is undone
 //   awaiting-claim  the node leaves, and still serves                            the coordinator has named a new owner
 //   demoting        a primary is demoted here; its addresses answer              the demotion is over
 //   offered         it serves, and invites the new owner (`moves`)               that node is prepared
@@ -57,12 +58,15 @@ interface PlannedChangesInit {
 export class PlannedChanges {
   /** The groups that have a stage. A cache, which is not part of the snapshot. */
   #underWay = new Set<GroupClaim>();
+  /** The groups that try a change. Also a cache. */
+  #onTrial: readonly GroupClaim[] = [];
 
   constructor(private readonly init: PlannedChangesInit) {}
 
   /** Called before the groups are decided. */
   update(): void {
     this.#underWay = new Set(this.init.groups.filter(({ runner }) => runner.handover.stage !== "none"));
+    this.#onTrial = this.init.groups.filter(isOnTrial);
   }
 
   /** Moves the group to its next stage. Returns `decision` as that stage changes it. */
@@ -118,6 +122,7 @@ export class PlannedChanges {
   /** The group runs here, and must leave. */
   private whileServing(group: GroupClaim, decision: Decision, world: World): Stage {
     const { handover } = group.runner;
+    if (this.awaitsTrial(group, world)) return "awaiting-trial";
     if (handover.isIn("stopping") || !isPlanned(group, world)) return "stopping";
     const terms = this.init.terms();
     if (terms.demotion(group) === "pending" && group.spec.resources[0]?.isAddress === true) return "demoting";
@@ -136,6 +141,18 @@ export class PlannedChanges {
     const unable = handover.firstUnable();
     if (unable !== undefined) this.reportCut(group, unableText(unable));
     return "released";
+  }
+
+  /** The new node could not prepare the group behind a resource that may not work, and a change that fails is undone. */
+  private awaitsTrial(group: GroupClaim, world: World): boolean {
+    const { handover } = group.runner;
+    const mayWait = handover.isIn("awaiting-trial")
+      ? world.nowMs < handover.untilMs
+      : handover.isIn("none", "awaiting-claim");
+    if (!mayWait || group.claim.owner === undefined) return false;
+    if (world.leaving && !world.peers.some(isReady)) return false;
+    if (this.#onTrial.includes(group)) return isPlanned(group, world, "started");
+    return isPlanned(group, world) && this.#onTrial.some((one) => this.init.terms().areBound(group, one));
   }
 
   /** The group does not serve here, and is not about to. */
@@ -186,6 +203,13 @@ export class PlannedChanges {
   }
 }
 
+/** A trial ends with the restart of the services that have run on behind the new ones. */
+function isOnTrial({ runner }: GroupClaim): boolean {
+  return (
+    runner.triesChange() || (runner.handover.stage === "awaiting-trial" && runner.state() === "starting")
+  );
+}
+
 /** Only the old node's release stands in the way of the start. While another peer holds the start up, the old node goes on serving. */
 function isConfirmed(group: GroupClaim, world: World): boolean {
   const { spec, claim } = group;
@@ -203,6 +227,8 @@ function limitOf(
   terms: HandoverTerms,
 ): number {
   switch (stage) {
+    case "awaiting-trial":
+      return LIMITS.awaitTrialMs + (leaving ? 0 : handover.longestPreparationMs());
     case "awaiting-claim":
       return terms.isCoordinatorBehind ? LIMITS.handoverMs : LIMITS.claimMs;
     // Whatever stops the daemon has a time limit of its own.
@@ -233,6 +259,11 @@ function decisionIn(stage: Stage, { claim, runner }: GroupClaim, decision: Decis
   const { owner } = claim;
   const demoted = because("stop-order", [], "its addresses stay until the primary is demoted");
   switch (stage) {
+    case "awaiting-trial":
+      return {
+        wish: "run",
+        waiting: because("stop-order", [], "it moves when the new resources have been tried"),
+      };
     case "awaiting-claim":
       return { wish: "run", waiting: because("node-leaving", [owner], "it runs until another node gets it") };
     case "offered":
@@ -274,9 +305,9 @@ export function isLossless(
 }
 
 /** A group that has failed here, that users cannot reach, or that another node runs already, stops at once. */
-function isPlanned(group: GroupClaim, { self }: World): boolean {
+function isPlanned(group: GroupClaim, { self }: World, state = group.runner.state()): boolean {
   const { runner, claim, why, down, obstacle } = group;
-  const here = { state: runner.state(), down: down !== undefined, obstacle };
+  const here = { state, down: down !== undefined, obstacle };
   if (!isSound(group, here) || runner.isMaintained() || group.isContested()) return false;
   return claim.owner === self || !isEmergency(why, self);
 }

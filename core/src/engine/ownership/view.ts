@@ -47,21 +47,14 @@ export function viewOf(
       : `${waiting.spec.key}: ${waiting.waiting?.text}`;
   const deaf = world.peers.filter((peer) => isLive(peer) && (peer.deafFromMs ?? Infinity) <= world.nowMs);
   const views = groups.map((group) => groupView(group, reports, world));
-  const keysOf = (matches: (group: GroupClaim, view: GroupView | undefined) => boolean): string[] =>
-    groups.filter((group, at) => matches(group, views[at])).map(({ spec }) => spec.key);
-  const handovers = keysOf((group, view) => isHandedOver(group, view?.servedBy, world));
-  const trials = keysOf(
-    (group, view) =>
-      isChanging(group, reports, world) &&
-      !isMaintained(group) &&
-      (view?.state === "started" || view?.servedBy === group.claim.owner),
+  const handovers = groups.flatMap((group, at) =>
+    isHandedOver(group, views[at]?.servedBy, world) ? group.spec.key : [],
   );
   return {
     stable: unrest === undefined,
     why: unrest ?? rest,
     groups: views,
     ...(handovers.length > 0 && { handovers }),
-    ...(trials.length > 0 && { trials }),
     isolation,
     ...(deaf.length > 0 && { unheardBy: deaf.map(({ name }) => name) }),
   };
@@ -107,8 +100,8 @@ function firstUnrest(
     }
     const { owner = "" } = group.claim;
     const runs = stateOn(group.claim.owner, group, reports, world);
-    if (isChanging(group, reports, world) && !isMaintained(group))
-      return `${key} is about to change on ${owner}`;
+    const changing = changingOn(group, world);
+    if (changing !== undefined && !isMaintained(group)) return `${key} is about to change on ${changing}`;
     const hasFailed = reports.get(owner)?.groups.get(key)?.failed === true;
     if (runs !== "started" && group.waiting === undefined && !hasFailed && !isMaintained(group))
       return `${key} is about to start on ${group.claim.owner}`;
@@ -116,12 +109,15 @@ function firstUnrest(
   return undefined;
 }
 
-function isChanging(
-  { claim: { owner = "" }, runner, spec }: GroupClaim,
-  reports: Reports,
+/** The node that serves the group, and has yet to carry out a change of it. That is not the owner if a move waits for the change. */
+function changingOn(
+  { claim: { owner }, runner, spec: { key } }: GroupClaim,
   world: World,
-): boolean {
-  return owner === world.self ? runner.keepsServing() : isAmong(spec.key, reports.get(owner)?.serves);
+): string | undefined {
+  if (owner === world.self ? runner.keepsServing() : runner.triesChange()) return world.self;
+  const isChanging = ({ name, report }: Peer): boolean =>
+    isAmong(key, report?.serves) && (name === owner || report?.groups.get(key)?.state === "started");
+  return world.peers.find(isChanging)?.name;
 }
 
 function isHandedOver(group: GroupClaim, servedBy: string | undefined, { peers }: World): boolean {

@@ -13,6 +13,7 @@ import {
 
 export type Stage =
   | "none"
+  | "awaiting-trial"
   | "awaiting-claim"
   | "demoting"
   | "offered"
@@ -77,7 +78,7 @@ export class Handover {
   /** An address of the group is being handed over, and has not drained yet. */
   hasConnections(): boolean {
     if (this.stage === "draining") return [...this.drains.values()].includes(true);
-    return this.isIn("awaiting-claim", "offered", "released") && this.hasAddress();
+    return this.isIn("awaiting-trial", "awaiting-claim", "offered", "released") && this.hasAddress();
   }
 
   /** An address of the group can be handed over. */

@@ -329,6 +329,12 @@ export class Runner {
     return handover.isWhole() && !this.recovery.underWay();
   }
 
+  /** The group serves while a change of its resources is tried. */
+  triesChange(): boolean {
+    if (this.wish !== "run" || !this.replacement.leavesServicesRunning()) return false;
+    return this.trials.isUnderWay() || this.state() === "starting";
+  }
+
   /** Clients get answers although the group is not `started`. */
   servesUnstarted(): boolean {
     const isWaiting = this.handover.stage === "preparing" || this.recovery.isOnlyPaused();

@@ -1,13 +1,10 @@
-// The handover of a group and the trial of its new resources take turns. Each keeps the group served, but together they would not: the next node
-// cannot prepare the group behind a resource that may not work.
-import type { Clock, OperatorRequest, PolicyView } from "@systole/core/ports";
-import { pauseWhile, timeLimit } from "../../kit/time.js";
+// A change of a group's resources waits for its handover, because the next node cannot prepare the group behind a resource that may not work.
+// In turn, the engine lets a handover wait for the trial of a change.
+import type { Clock, PolicyView } from "@systole/core/ports";
+import { pauseWhile } from "../../kit/time.js";
 import type { GroupChange } from "./group-changes.js";
 
 const LOOK_EVERY_MS = 100;
-/** @limit Resources: Time for which `move`, `ban`, `clear`, `standby` and `stop` wait for the trial of a change. The command goes on. */
-const TRIAL_MS = 30_000;
-const MOVING = ["move", "wish", "revoke", "clear", "mode", "standby", "takeover", "stop"];
 
 /** Returns a changed group that is still being handed over when `signal` aborts. */
 export async function awaitHandovers(
@@ -23,14 +20,4 @@ export async function awaitHandovers(
   const moving = (): string | undefined => view().handovers?.find((group) => touched.includes(group));
   await pauseWhile(clock, () => moving() !== undefined, LOOK_EVERY_MS, signal);
   return moving();
-}
-
-/** Waits for all groups, whichever the request names: rules can take others along. */
-export async function awaitTrials(
-  clock: Clock,
-  request: OperatorRequest,
-  view: () => PolicyView,
-): Promise<void> {
-  if (!MOVING.includes((request.kind === "record" ? request.change : request).kind)) return;
-  await pauseWhile(clock, () => view().trials !== undefined, LOOK_EVERY_MS, timeLimit(clock, TRIAL_MS));
 }
