@@ -19,12 +19,12 @@ import type { ClusterStatus } from "../status/status-document.js";
 import type { Origin } from "./change-log.js";
 import { obstaclesInCluster, type Change, changesSomething } from "./configuration-change.js";
 import { type FollowerInit, ConfigurationFollower } from "./follow-configuration.js";
-import { JointCheck, type JointResult } from "./joint-check.js";
+import { JointCheck, type JointCheckInit, type JointResult, type Trial } from "./joint-check.js";
 import { decodeRecorded, encodeRecorded } from "./recorded-text.js";
 import type { Checked, Proposal } from "./running-configuration.js";
 import type { AskState } from "./node-addresses.js";
 
-interface AgreementInit extends FollowerInit {
+interface AgreementInit extends FollowerInit, Pick<JointCheckInit, "isTrying" | "accepted"> {
   readonly askState: AskState;
 }
 
@@ -86,7 +86,7 @@ export class Agreement {
     private readonly machine: Machine,
     private readonly init: AgreementInit,
   ) {
-    const { handle, configuration } = init;
+    const { configuration } = init;
     const check = async (
       text: string,
       joining?: string,
@@ -98,7 +98,7 @@ export class Agreement {
         ? configuration.check(text, joining, origin, (next) => this.tryOut(next, force))
         : { problems: [refusal] };
     };
-    this.joint = new JointCheck(machine, { handle, check });
+    this.joint = new JointCheck(machine, { ...init, check });
     this.follower = new ConfigurationFollower(machine, init, () => this.isPossible);
   }
 
@@ -180,7 +180,7 @@ export class Agreement {
 
   /** Resolves when every living node has applied it, or with the reason why no node was changed. `more`: recorded in the same change. */
   async apply(
-    examined: Proposal,
+    examined: Proposal & { readonly trial?: Trial | undefined },
     signal: AbortSignal,
     more: MemberChange = {},
     stop?: StopDeleted,
@@ -214,7 +214,7 @@ export class Agreement {
       };
     const members = { ...memberChange(configuration.model, change.next.model, more.join?.node), ...more };
     const base = failure?.isFormer === true ? (record?.configuration ?? "") : examined.base;
-    const { recorded = { text }, author, force } = examined;
+    const { recorded = { text }, author, force, trial } = examined;
     const commit = async (checked: JointResult): Promise<Agreed> => {
       const { awaitHandovers } = await import("./moves-and-changes.js");
       const waiting = force === true ? [] : change.groups;
@@ -234,7 +234,7 @@ export class Agreement {
         signal,
       );
     };
-    const answer = await this.joint.agreed(recorded.text, commit, members, { author, force });
+    const answer = await this.joint.agreed(recorded.text, commit, members, { author, force, trial });
     return "ok" in answer
       ? answer
       : { ok: false, reason: `nothing was changed on any node: ${answer.join("; ")}` };

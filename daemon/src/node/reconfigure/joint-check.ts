@@ -27,6 +27,10 @@ const MAX_PROBLEMS = 20;
 const MAX_SENTENCE = 1000;
 const Ask = v.pipe(v.string(), v.minLength(1), v.maxLength(100));
 
+/** The change is undone if it fails. `groups`: as in `ChangeOnTrial`. */
+const Trial = v.object({ id: Ask, groups: v.optional(v.pipe(v.array(v.string()), v.readonly())) });
+export type Trial = v.InferOutput<typeof Trial>;
+
 const Word = v.variant("say", [
   /** Can this node run with it? Until `done`, or for `PROMISE_MS`, the node refuses any other one. */
   v.object({
@@ -36,6 +40,7 @@ const Word = v.variant("say", [
     joining: v.optional(v.string()),
     author: v.optional(Author),
     force: v.optional(v.boolean()),
+    trial: v.optional(Trial),
   }),
   v.object({
     say: v.literal("checked"),
@@ -65,7 +70,14 @@ function problemTexts(problems: readonly string[]): string[] {
   return problems.slice(0, MAX_PROBLEMS).map((problem) => problem.slice(0, MAX_SENTENCE));
 }
 
-interface JointCheckInit {
+export interface Accepted extends Pick<Question, "text" | "author" | "trial"> {
+  /** The node that has asked. */
+  readonly by: string;
+  /** Ends the reservation, which a daemon that has died cannot do. */
+  readonly release: () => void;
+}
+
+export interface JointCheckInit {
   readonly handle: Pick<ClusterHandle, "access" | "status" | "sendAlsoTo">;
   readonly check: (
     text: string,
@@ -73,6 +85,10 @@ interface JointCheckInit {
     origin: Origin,
     force: boolean,
   ) => Promise<Checked>;
+  /** As `Deputy.isTrying`. */
+  readonly isTrying?: (text: string) => boolean;
+  /** This node has accepted a configuration, and the node that asks still waits for the answer. */
+  readonly accepted?: (accepted: Accepted) => void;
 }
 
 export interface JointResult {
@@ -122,7 +138,7 @@ export class JointCheck {
       if (happening.kind !== "message.heard") return;
       const { from, message } = happening;
       const word = readCheckWord(message);
-      if (word?.say === "done" && this.promised?.ask === word.ask) this.promised = undefined;
+      if (word?.say === "done") this.release(word.ask);
       if (word?.say === "checked" && word.followsWhole === true) this.modern.add(from);
       if (word?.say === "checked") this.answered(from, word.ask, word);
       if (word?.say === "check")
@@ -149,7 +165,7 @@ export class JointCheck {
     text: string,
     then: (result: JointResult) => Promise<Value>,
     { join, force, delete: gone = [] }: MemberChange = {},
-    how: Pick<Question, "author" | "force"> = {},
+    how: Pick<Question, "author" | "force" | "trial"> = {},
   ): Promise<Value | readonly string[]> {
     if (this.init.handle.status().sendsFrom?.size) await this.reachNewAddresses(text);
     const { self, policy, nodes } = this.init.handle.status();
@@ -180,7 +196,7 @@ export class JointCheck {
       return await then({ remarks: this.remarks.toSorted(), asked: living, hasOlder: older.length > 0 });
     } finally {
       this.isAsking = false;
-      if (this.promised?.ask === ask) this.promised = undefined;
+      this.release(ask);
       this.init.handle.access.send(checkMessage({ say: "done", ask }));
     }
   }
@@ -258,19 +274,24 @@ export class JointCheck {
     if (open !== undefined && open.missing.has(node)) this.answered(node, open.ask, { problems: [SILENT] });
   }
 
-  private async answer(
-    { ask, text, joining, author, force = false }: Question,
-    by: string,
-  ): Promise<Checked> {
+  private async answer(question: Question, by: string): Promise<Checked> {
+    const { ask, text, joining, author, force = false } = question;
     const { promised } = this;
     // A node asks for one configuration at a time, so an earlier reservation is that of a daemon that has been replaced.
     if (promised !== undefined && promised.by !== by && this.machine.clock.nowMs() < promised.untilMs)
       return { problems: [applyingText(promised.by)] };
+    if (this.init.isTrying?.(text) === true) return { problems: [applyingText("the cluster")] };
     this.promised = { ask, by, untilMs: this.machine.clock.nowMs() + PROMISE_MS };
     const step = ask.slice(0, 8);
     const checked = await this.init.check(text, joining, { id: step, step, ...author, node: by }, force);
-    if (checked.problems.length > 0 && this.promised?.ask === ask) this.promised = undefined;
+    if (checked.problems.length > 0) this.release(ask);
+    if (this.promised?.ask === ask)
+      this.init.accepted?.({ ...question, by, release: () => this.release(ask) });
     return checked;
+  }
+
+  private release(ask: string): void {
+    if (this.promised?.ask === ask) this.promised = undefined;
   }
 }
 

@@ -3,6 +3,7 @@ import { namesOfMembers } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { type Logger } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
+import { randomUuid } from "../../kit/random.js";
 import { timeLimit, pause, waitFor } from "../../kit/time.js";
 import type { GivenFile } from "../config/config-file.js";
 import { errorsAmong, Problems, WHOLE_FILE } from "../config/problem.js";
@@ -27,13 +28,14 @@ import {
   type KeysRead,
   nothingChanged,
 } from "./configuration-change.js";
+import { Deputy } from "./deputy.js";
 import { NodeEdits } from "./edit-nodes.js";
-import { mayPass } from "./joint-check.js";
+import { type Accepted, mayPass } from "./joint-check.js";
 import { MemberKeys } from "./member-keys.js";
 import { decodeRecorded } from "./recorded-text.js";
 import type { KeyReload } from "./reload-keys.js";
 import { type Proposal, type RunningConfiguration } from "./running-configuration.js";
-import { groupsAtRisk, Watches } from "./undo-change.js";
+import { type ChangeOnTrial, groupsAtRisk, Watches } from "./undo-change.js";
 
 /** How often a node looks for keys and merges that it must record, and its pause after a merge was refused. */
 const UPKEEP_MS = 1000;
@@ -42,6 +44,21 @@ const REFUSED_MS = 15_000;
 const DISK_MS = 5000;
 /** How long an undo waits for the cluster to come to rest. */
 const UNDO_MS = 150_000;
+
+interface Parties {
+  readonly handle: ClusterHandle;
+  readonly agreement: Agreement;
+  readonly deputy: Deputy;
+}
+
+/** What an undo needs to know of a change. */
+interface Transition extends Pick<Proposal, "base" | "author"> {
+  /** The systole.yaml by which this node ran. */
+  readonly before: string;
+  /** The one that all nodes share with the change. */
+  readonly text: string | undefined;
+  readonly settings: readonly SettingChange[];
+}
 
 export class Reloads {
   private keys: KeyReload | undefined;
@@ -131,7 +148,8 @@ export class Reloads {
       stateDirectory,
       log,
     });
-    const agreement = this.agreementOf(handle, keys, services);
+    const deputy = new Deputy(this.machine.clock, handle);
+    const agreement = this.agreementOf(handle, keys, deputy, services);
     const nodes = new NodeEdits(this.machine.clock, { handle, configuration, agreement, log, newcomer });
     this.agreement = agreement;
     handle.beforeMoves.add(async ({ kind }) => (kind === "stop" ? this.watches.beforeStop() : undefined));
@@ -164,8 +182,7 @@ export class Reloads {
         configuration.propose(proposal);
         const { overwrite, undo, force, author } = how;
         return this.applyOnTrial(
-          handle,
-          agreement,
+          { handle, agreement, deputy },
           { ...proposal, overwrite, undo, force, author },
           how.settings ?? [],
           signal,
@@ -178,42 +195,83 @@ export class Reloads {
     };
   }
 
-  private agreementOf(handle: ClusterHandle, keys: MemberKeys, services: () => DaemonServices): Agreement {
+  private agreementOf(
+    handle: ClusterHandle,
+    keys: MemberKeys,
+    deputy: Deputy,
+    services: () => DaemonServices,
+  ): Agreement {
     const { configuration, log } = this;
     const beforeFollowing = async (text: string): Promise<void> => {
       await waitFor(this.machine.clock, keys.follow(), { limitMs: DISK_MS });
       await services().prepare(text, text === configuration.agreed ? "same" : "new");
     };
 
-    return new Agreement(this.machine, {
+    const agreement: Agreement = new Agreement(this.machine, {
       handle,
       configuration,
       log,
       beforeFollowing,
       repair: (text) => services().prepare(text, "refused"),
       askState: (node, timeoutMs) => services().context.call(node, "configuration", {}, { timeoutMs }),
+      isTrying: (text) => deputy.isTrying(text),
+      accepted: (accepted) => this.standBy({ handle, agreement, deputy }, accepted),
     });
+    return agreement;
   }
 
   /** A change of the members is never undone, because a node that was deleted has to join again. */
   private async applyOnTrial(
-    handle: ClusterHandle,
-    agreement: Agreement,
+    { handle, agreement, deputy }: Parties,
     proposal: Proposal,
     settings: readonly SettingChange[],
     signal: AbortSignal,
   ): Promise<Answer> {
-    const { configuration } = this;
-    const { path, text: before, model } = configuration;
-    const next = proposal.change?.next;
-    const { undo: mayUndo = true, author } = proposal;
-    const apply = (until: AbortSignal): Promise<Answer> => agreement.apply(proposal, until);
+    const { text: before, model } = this.configuration;
+    const { change, recorded, base, undo: mayUndo = true, author } = proposal;
     if (
       before === undefined ||
-      next === undefined ||
-      namesOfMembers(next.model).join() !== namesOfMembers(model).join()
+      change === undefined ||
+      namesOfMembers(change.next.model).join() !== namesOfMembers(model).join()
     )
-      return apply(signal);
+      return agreement.apply(proposal, signal);
+    const groups = groupsAtRisk(model, change);
+    // New daemons are the work of a job, which another node continues.
+    const trial =
+      mayUndo && settings.length === 0 ? { id: randomUuid(this.machine.system), groups } : undefined;
+    const text = recorded?.text ?? change.next.systoleYamlText;
+    const watch = this.watchOf(handle, agreement, { before, base, text, settings, author });
+    const apply = (until: AbortSignal): Promise<Answer> => agreement.apply({ ...proposal, trial }, until);
+    const undo = mayUndo ? watch.undo : undefined;
+    const run = (): Promise<Answer> => this.watches.applyOrUndo({ ...watch, apply, groups, undo }, signal);
+    const answer = await (trial === undefined ? run() : deputy.during(trial.id, run));
+    // A peer may report the failure first. The operator's correction must begin with a file that has the change.
+    if (!mayUndo && !signal.aborted) await agreement.caughtUp();
+    return answer;
+  }
+
+  private standBy({ handle, agreement, deputy }: Parties, accepted: Accepted): void {
+    const { trial, text, author, by } = accepted;
+    const { text: before, model } = this.configuration;
+    deputy.forgetUnrecorded();
+    if (trial === undefined || before === undefined || by === model.self) return;
+    const base = agreement.follower.recorded()?.text ?? "";
+    const watch = this.watchOf(handle, agreement, { before, base, text, settings: [], author });
+    deputy
+      .standBy(trial.id, accepted, { ...watch, groups: trial.groups })
+      .catch((error: unknown) =>
+        this.log.error("daemon.service.failed", { service: "undo", reason: errorText(error) }),
+      );
+  }
+
+  private watchOf(
+    handle: ClusterHandle,
+    agreement: Agreement,
+    { before, base, text, settings, author }: Transition,
+  ): Omit<ChangeOnTrial, "apply"> {
+    const { configuration } = this;
+    const { path, model } = configuration;
+    const isInForce = (): boolean => agreement.agreed === text;
     const undo = async (why: string): Promise<Answer> => {
       this.log.warn("daemon.configuration.undone", { reason: why });
       const limit = timeLimit(this.machine.clock, UNDO_MS);
@@ -222,7 +280,7 @@ export class Reloads {
           handle,
           { path: `${path}.former`, text: before },
           { overwrite: true, isUndo: true, isShared: true },
-          { settings: reversed(settings), files: decodeRecorded(proposal.base).digests?.files },
+          { settings: reversed(settings), files: decodeRecorded(base).digests?.files },
         );
         configuration.propose(former);
         const answer = await agreement.apply({ ...former, overwrite: true, force: true, author }, limit);
@@ -231,21 +289,8 @@ export class Reloads {
         if (!isInForce()) return answer;
       }
     };
-    const isInForce = (): boolean => agreement.agreed === (proposal.recorded?.text ?? next.systoleYamlText);
-    const answer = await this.watches.applyOrUndo(
-      {
-        view: () => handle.status().policy,
-        apply,
-        isInForce,
-        groups: proposal.change && groupsAtRisk(model, proposal.change),
-        unusable: () => agreement.failuresAmong(model.nodes),
-        undo: mayUndo ? undo : undefined,
-      },
-      signal,
-    );
-    // A peer may report the failure first. The operator's correction must begin with a file that has the change.
-    if (!mayUndo && !signal.aborted) await agreement.caughtUp();
-    return answer;
+    const unusable = (): Promise<string> => agreement.failuresAmong(model.nodes);
+    return { view: () => handle.status().policy, isInForce, unusable, undo };
   }
 
   /** Keeps this node and the cluster record in step, until the node has left. */

@@ -9,8 +9,8 @@ import type { Change } from "./configuration-change.js";
 const LOOK_EVERY_MS = 100;
 const ASK_EVERY_MS = 5000;
 /** @limit Resources: Time for which a failure undoes an `apply`. The change stays in force. */
-const LONGEST_WATCH_MS = 900_000;
-/** @limit Resources: Time for which the stop or restart of a daemon waits for an `apply` on its node. The change is no longer undone. */
+export const LONGEST_WATCH_MS = 900_000;
+/** @limit Resources: Time for which the stop or restart of a daemon waits for an `apply` on its node. Another node undoes the change. */
 const LAST_WATCH_MS = 30_000;
 const STOPPING: Answer = {
   ok: false,
@@ -26,6 +26,10 @@ export interface ChangeOnTrial {
   readonly unusable?: () => Promise<string>;
   /** The only groups that the change can harm. Absent: it can harm any. */
   readonly groups?: readonly string[] | undefined;
+  /** The groups before the change. Absent: as they are now. */
+  readonly before?: readonly GroupView[];
+  /** It is not enough that the cluster comes to rest without a group. */
+  readonly needsFailure?: boolean;
   /** The cluster record has the change, and no later one. */
   readonly isInForce: () => boolean;
   /** Applies the former configuration. `why` is a sentence. Undefined: the change stays, and the operator is only told. */
@@ -37,7 +41,7 @@ export interface ChangeOnTrial {
  * watched beyond `signal`, because a start may fail after the operator has stopped waiting.
  */
 export async function applyOrUndo(clock: Clock, change: ChangeOnTrial, signal: AbortSignal): Promise<Answer> {
-  const losses = new Losses(change.view().groups, change.groups);
+  const losses = new Losses(change.before ?? change.view().groups, change.groups);
   const hasFailed = new AbortController();
   let answer: Agreed | undefined;
   let unusable = "";
@@ -53,7 +57,8 @@ export async function applyOrUndo(clock: Clock, change: ChangeOnTrial, signal: A
       (answer.mayStillHappen !== true || stable || !isInForce);
     if (isInForce && watchedMs > 0 && watchedMs % ASK_EVERY_MS === 0)
       void change.unusable?.().then((why) => (unusable = why));
-    const why = answer?.unusable || unusable || losses.look(groups, isOver && change.undo !== undefined);
+    const countsRest = isOver && change.undo !== undefined && change.needsFailure !== true;
+    const why = answer?.unusable || unusable || losses.look(groups, countsRest);
     if (why !== undefined && isInForce) {
       hasFailed.abort();
       await applied;
@@ -67,7 +72,7 @@ export async function applyOrUndo(clock: Clock, change: ChangeOnTrial, signal: A
   return applied;
 }
 
-/** The changes that only this daemon can undo, so that it must not end before them. */
+/** The changes whose command waits for this daemon, so that it must not end before them. */
 export class Watches {
   private count = 0;
   private departures = 0;
