@@ -1,7 +1,8 @@
 // Undoes a failed `apply` whose daemon has died before it could. Every node that has checked the change is a deputy of that daemon, and asks it from
-// time to time whether the trial goes on. A deputy does nothing while the daemon lives, so it cannot take back what the operator was told is done.
+// time to time whether the trial goes on. A deputy must not take back what the operator was told is done. It may have been cut off at that
+// moment, so it asks all nodes once more before it acts.
 import { type Clock, textField, textMessage } from "@systole/core/ports";
-import { background, pause, timeLimit, unlessAborted } from "../../kit/time.js";
+import { background, pause, pauseWhile, timeLimit, unlessAborted } from "../../kit/time.js";
 import type { Answer, ClusterHandle } from "../control/cluster-handle.js";
 import type { Accepted } from "./joint-check.js";
 import { applyOrUndo, type ChangeOnTrial, LONGEST_WATCH_MS } from "./undo-change.js";
@@ -10,21 +11,21 @@ const TYPE = "systole_trial";
 const ASK_EVERY_MS = 1000;
 /** Deputies act one after the other, because an earlier one may be of release 1.1, or may have restarted. */
 const TURN_MS = 3000;
-/** A daemon can say of so many of its trials that they are over. */
+/** A daemon can say of so many trials that they are over. */
 const REMEMBERED = 100;
 
-/** A deputy sends `ask`. `over`: the operator has an answer. `lost`: the daemon that answers is a later one. While the trial goes on, none answers. */
+/** A deputy sends `ask`. `over`: the operator has an answer. `lost`: the daemon that answers does not know the trial. Its own daemon is silent while it goes on. */
 type Word = "ask" | "over" | "lost";
 
-interface ForeignTrial {
-  readonly text: string;
+interface ForeignTrial extends Pick<Accepted, "by" | "text"> {
   readonly isInForce: () => boolean;
   isLost: boolean;
 }
 
 export class Deputy {
-  /** By id: whether a trial of this daemon is over. */
-  private readonly own = new Map<string, boolean>();
+  /** The ids of the trials that this daemon runs, and of the last ones that are over. */
+  private readonly own = new Set<string>();
+  private readonly over = new Set<string>();
   private readonly foreign = new Map<string, ForeignTrial>();
 
   constructor(
@@ -34,21 +35,20 @@ export class Deputy {
     handle.access.watch((happening) => {
       if (happening.kind !== "message.heard" || textField(happening.message, "t") !== TYPE) return;
       const [word, id = ""] = ["say", "trial"].map((name) => textField(happening.message, name));
-      const [isOver, trial] = [this.own.get(id), this.foreign.get(id)];
-      if (word === "ask" && isOver !== false) this.send(isOver ? "over" : "lost", id, happening.from);
-      if (word === "over") this.foreign.delete(id);
-      if (word === "lost" && trial !== undefined) trial.isLost = true;
+      const [{ from }, trial] = [happening, this.foreign.get(id)];
+      if (word === "ask" && !this.own.has(id)) this.send(this.over.has(id) ? "over" : "lost", id, from);
+      if (word === "over") this.end(id);
+      if (word === "lost" && trial?.by === from) trial.isLost = true;
     });
   }
 
   /** Runs a trial of this daemon, and dismisses its deputies afterwards. */
   async during(id: string, trial: () => Promise<Answer>): Promise<Answer> {
-    this.own.set(id, false);
+    this.own.add(id);
     try {
       return await trial();
     } finally {
-      this.own.set(id, true);
-      for (const old of [...this.own.keys()].slice(0, -REMEMBERED)) this.own.delete(old);
+      this.end(id);
       this.send("over", id);
     }
   }
@@ -72,7 +72,7 @@ export class Deputy {
     const [clock, { handle, foreign }] = [background(this.clock), this];
     const signal = timeLimit(clock, LONGEST_WATCH_MS);
     const before = change.view().groups;
-    const trial: ForeignTrial = { text, isInForce: change.isInForce, isLost: false };
+    const trial: ForeignTrial = { by, text, isInForce: change.isInForce, isLost: false };
     const isOpen = (): boolean => foreign.has(id) && !signal.aborted;
     const isInForce = (): boolean => isOpen() && change.isInForce();
     const apply = async (until: AbortSignal): Promise<Answer> => {
@@ -80,10 +80,13 @@ export class Deputy {
       return { ok: true, reason: "", mayStillHappen: true };
     };
     const undo = async (why: string): Promise<Answer> => {
+      const isIsolated = (): boolean => handle.status().policy.coordinator === undefined;
+      await pauseWhile(clock, () => isInForce() && isIsolated(), ASK_EVERY_MS, signal);
+      this.send("ask", id);
       const turn = this.living()
         .filter((name) => name !== by)
         .indexOf(handle.status().self);
-      await pause(clock, turn * TURN_MS, signal);
+      await pause(clock, ASK_EVERY_MS + turn * TURN_MS, signal);
       return (isInForce() ? await change.undo?.(why) : undefined) ?? { ok: true, reason: "" };
     };
     foreign.set(id, trial);
@@ -101,6 +104,13 @@ export class Deputy {
     } finally {
       foreign.delete(id);
     }
+  }
+
+  private end(id: string): void {
+    this.own.delete(id);
+    this.foreign.delete(id);
+    this.over.add(id);
+    for (const old of [...this.over].slice(0, -REMEMBERED)) this.over.delete(old);
   }
 
   private living(): readonly string[] {

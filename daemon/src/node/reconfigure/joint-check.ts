@@ -280,7 +280,8 @@ export class JointCheck {
     // A node asks for one configuration at a time, so an earlier reservation is that of a daemon that has been replaced.
     if (promised !== undefined && promised.by !== by && this.machine.clock.nowMs() < promised.untilMs)
       return { problems: [applyingText(promised.by)] };
-    if (this.init.isTrying?.(text) === true) return { problems: [applyingText("the cluster")] };
+    if (joining === undefined && this.init.isTrying?.(text) === true)
+      return { problems: [applyingText("the cluster")] };
     this.promised = { ask, by, untilMs: this.machine.clock.nowMs() + PROMISE_MS };
     const step = ask.slice(0, 8);
     const checked = await this.init.check(text, joining, { id: step, step, ...author, node: by }, force);
