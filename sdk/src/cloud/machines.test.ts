@@ -37,8 +37,8 @@ it.each([
       Object.assign(forever[node] ?? {}, { [name]: value }),
   } as unknown as Attributes;
   const daemon = (node: string, token: string) => {
-    const look = vi.fn(async (id: string) =>
-      projects[token]?.includes(id) ? ("on" as const) : Promise.reject(new Error("404")),
+    const look = vi.fn<(id: string) => Promise<"on">>(async (id) =>
+      projects[token]?.includes(id) ? "on" : Promise.reject(new Error("404")),
     );
     const api = {
       credentials: async () => token,

@@ -103,7 +103,7 @@ it.each(["web", "side"])(
     const applied = set(alpha, having("shop")).must("apply");
     await cluster.pass(3000);
     await start(charlie);
-    await applied;
+    expect(await applied).toContain(`${changed} changed`);
     await servedBy("charlie");
     await cluster.pass(DRAIN_MS);
   },

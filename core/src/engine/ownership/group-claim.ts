@@ -229,6 +229,14 @@ export class GroupClaim {
     return state === "started" || state === "starting";
   }
 
+  /** The group serves here while a change of its resources is tried. */
+  triesChange(): boolean {
+    const { runner } = this;
+    return (
+      runner.keepsServing() && this.runningHere() && (runner.trials.isUnderWay() || runner.servesUnstarted())
+    );
+  }
+
   facts(nowMs: number, elsewhere?: ElsewhereAnswer): GroupFacts {
     return {
       key: this.spec.key,

@@ -204,10 +204,9 @@ export class PlannedChanges {
 }
 
 /** A trial ends with the restart of the services that have run on behind the new ones. */
-function isOnTrial({ runner }: GroupClaim): boolean {
-  return (
-    runner.triesChange() || (runner.handover.stage === "awaiting-trial" && runner.state() === "starting")
-  );
+function isOnTrial(group: GroupClaim): boolean {
+  const { runner } = group;
+  return group.triesChange() || (runner.handover.stage === "awaiting-trial" && runner.state() === "starting");
 }
 
 /** Only the old node's release stands in the way of the start. While another peer holds the start up, the old node goes on serving. */

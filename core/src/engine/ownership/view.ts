@@ -110,11 +110,9 @@ function firstUnrest(
 }
 
 /** The node that serves the group, and has yet to carry out a change of it. That is not the owner if a move waits for the change. */
-function changingOn(
-  { claim: { owner }, runner, spec: { key } }: GroupClaim,
-  world: World,
-): string | undefined {
-  if (owner === world.self ? runner.keepsServing() : runner.triesChange()) return world.self;
+function changingOn(group: GroupClaim, world: World): string | undefined {
+  const [{ owner }, { key }] = [group.claim, group.spec];
+  if (owner === world.self ? group.runner.keepsServing() : group.triesChange()) return world.self;
   const isChanging = ({ name, report }: Peer): boolean =>
     isAmong(key, report?.serves) && (name === owner || report?.groups.get(key)?.state === "started");
   return world.peers.find(isChanging)?.name;

@@ -47,7 +47,7 @@ export class Runner {
   startFailure: StartFailure | undefined;
   readonly recovery: Recovery;
   readonly promotion: Promotion;
-  private readonly trials: Trials;
+  readonly trials: Trials;
   private readonly replacement: Replacement;
   readonly handover: Handover;
   readonly standby: WarmStandby;
@@ -327,12 +327,6 @@ export class Runner {
     if (handover.stage !== "preparing")
       return this.replacement.leavesServicesRunning() || this.recovery.isOnlyPaused();
     return handover.isWhole() && !this.recovery.underWay();
-  }
-
-  /** The group serves while a change of its resources is tried. */
-  triesChange(): boolean {
-    if (this.wish !== "run" || !this.replacement.leavesServicesRunning()) return false;
-    return this.trials.isUnderWay() || this.state() === "starting";
   }
 
   /** Clients get answers although the group is not `started`. */

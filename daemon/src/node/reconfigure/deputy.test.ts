@@ -8,7 +8,7 @@ it.concurrent.for([
   ["over", []],
   ["lost", ["undo"]],
 ] as const)("a third node calls the trial %s", async ([say, expected], { expect }) => {
-  let hear = (_: ClusterHappening): void => undefined;
+  let hear: (happening: ClusterHappening) => void;
   const handle = {
     access: {
       watch: (listener: typeof hear) => (hear = listener),
