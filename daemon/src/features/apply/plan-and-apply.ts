@@ -10,7 +10,7 @@ import { inline } from "../../kit/yaml-text.js";
 import { readConfigFile, shownLine, splitLines, type GivenFile } from "../../node/config/config-file.js";
 import { PROBLEM_CODES, type Problem, hasErrors } from "../../node/config/problem.js";
 import { formatProblem, summary } from "../../node/config/problem-text.js";
-import { readYaml } from "../../node/config/systole-yaml/reader.js";
+import { readYaml, valueAt } from "../../node/config/systole-yaml/reader.js";
 import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
 import { newAuthor, type Author } from "../../node/control/author.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
@@ -159,13 +159,17 @@ export async function apply(
   const [author, beganMs] = [newAuthor(machine), machine.clock.nowMs()];
   let planned: Planned | Refusal | undefined;
   let printed = "";
+  let first: Planned | undefined;
   const attempt = async (): Promise<Answer> => {
     planned = await askPlan(machine, file, options, terminal);
     if ("refused" in planned) return { ok: false, reason: planned.refused };
     if (options.json !== true && !isPossible(planned.shown)) return { ok: false, reason: "" };
     const text = options.json === true ? "" : planText(machine, planned.shown, terminal.out, true);
     if (text !== printed) terminal.out.write((printed = text));
-    return carryOut(machine, planned, { ...options, author }, terminal);
+    first ??= planned;
+    const answer = await carryOut(machine, planned, { ...options, author }, terminal);
+    const mayBeGone = answer.ok && (first !== planned || answer.changed === false);
+    return mayBeGone && (await isTakenBack(machine, first, options)) ? TAKEN_BACK : answer;
   };
   // After a wait, the last change would be another one than the operator has meant.
   const answered = options.isRollback
@@ -178,6 +182,31 @@ export async function apply(
   }
   const code = await printResult(machine.clock, command, () => answered, options, terminal, beganMs);
   return planned !== undefined && "refused" in planned ? planned.exitCode : code;
+}
+
+const TAKEN_BACK: Answer = {
+  ok: false,
+  reason:
+    "the same change was applied and then undone while this command waited; `systole events` shows why, and your version is in systole.yaml.former",
+};
+
+/** An undo restores this node's file too, so a command that has waited for it finds nothing to do. */
+async function isTakenBack(
+  machine: Machine,
+  { shown, settings }: Planned,
+  options: PlanOptions,
+): Promise<boolean> {
+  const { differences = [] } = shown;
+  if (settings === undefined || differences.length === 0) return false;
+  const now = await (await loadApplySettings()).planSettings(machine, settings.file, options);
+  if (now === undefined) return false;
+  const [before, wanted, running] = [settings.running, settings.file, now.running].map(({ text }) =>
+    settingsOf(text),
+  );
+  const isBack = ({ path }: SettingChange): boolean =>
+    isSameData(valueAt(running, path), valueAt(before, path)) &&
+    !isSameData(valueAt(wanted, path), valueAt(before, path));
+  return differences.some(isBack);
 }
 
 const isPossible = ({ needsRestart, problems }: PlanDocument): boolean =>
