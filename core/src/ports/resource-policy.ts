@@ -419,6 +419,8 @@ export interface PolicyView {
   readonly groups: readonly GroupView[];
   /** The groups that one node has offered or released to another, which has not started them yet. Absent: none. */
   readonly handovers?: readonly string[];
+  /** The groups that go on serving on this node while it tries a change of their resources. Absent: none. */
+  readonly trials?: readonly string[];
   /** Nodes that must be fenced and have not been fenced yet. Absent: none. */
   readonly fencing?: readonly FenceCaseView[];
   /** Of every node, this one first. Absent: no fence ends in the watchdog. */

@@ -27,8 +27,9 @@ async function cluster(count: number) {
   /** Resolves when the first node uses the change. */
   const begin = async (on: Machine, keys: object, options = "") => {
     const before = changes();
-    void set(on, keys).systole(`apply ${options}`.trim());
+    const answer = set(on, keys).systole(`apply ${options}`.trim());
     await when(on, () => changes() > before);
+    return { answer };
   };
   const inUse = async (one: Machine) =>
     (await one.status()).groups.flatMap(({ resources }) => resources.map(({ name }) => name))[1];
@@ -44,7 +45,7 @@ it.each(
   ),
 )("undoes a broken change on %i nodes if %s %s", async (count, name, _how, die) => {
   const site = await cluster(count);
-  await site.begin(site[name], web("flawed"));
+  const { answer } = await site.begin(site[name], web("flawed"));
   await site.cluster.pass(50);
   await die(site[name]);
   await site.cluster.pass(30_000);
@@ -53,7 +54,20 @@ it.each(
   await site.cluster.pass(15_000);
   await site.settled(/^web [a-z]+$/);
   expect(site.undone()).not.toEqual([]);
+  expect((await answer).code).not.toBe(0);
   for (const one of site.all) expect(await site.inUse(one)).toBe("nginx");
+});
+
+it("undoes a change whose service fails only after its start on the next node", async () => {
+  const { cluster: daemons, alpha, bravo, charlie, begin, inUse } = await cluster(3);
+  await begin(alpha, web("shop"));
+  alpha.cutPower();
+  await daemons.until(() => daemons.servers().length === 1);
+  await daemons.pass(1500);
+  for (const one of [bravo, charlie]) installScript(one, "shop", ["start"]);
+  for (const one of [bravo, charlie]) await one.systemd.stop("shopd.service");
+  await daemons.pass(30_000);
+  expect([await inUse(bravo), daemons.servers().length]).toEqual(["nginx", 1]);
 });
 
 it.each([

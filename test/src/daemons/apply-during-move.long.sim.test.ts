@@ -4,8 +4,8 @@ import { expect, it } from "vitest";
 import { expectNoLoss } from "./client.js";
 import { joined } from "./clusters.js";
 import { installScript } from "./machine/scripts.js";
-import { set, start, stop } from "./operator.js";
-import { ADDRESS } from "./simulated-daemons.js";
+import { set, start, stop, textOf } from "./operator.js";
+import { ADDRESS, YAML } from "./simulated-daemons.js";
 
 const START_MS = 8000;
 const DRAIN_MS = 3000;
@@ -105,6 +105,43 @@ it.each(["web", "side"])(
     await start(charlie);
     expect(await applied).toContain(`${changed} changed`);
     await servedBy("charlie");
+    await cluster.pass(DRAIN_MS);
+  },
+);
+
+it.each([
+  ["bravo", "move web charlie"],
+  ["bravo", "stop"],
+  ["alpha", "stop"],
+] as const)("restarts nothing for a service that %s has inserted, if `%s` follows", async (name, command) => {
+  const { cluster, alpha, servedBy } = await serving();
+  for (const one of [alpha, cluster.bravo, cluster.charlie]) installScript(one, "cache", [], 8082, START_MS);
+  await alpha.must("ban web bravo");
+  const { groups, resources } = web("cache", "shop");
+  const keys = { groups, resources: { ...resources, cache: { agent: "heartbeat:cache", handover: true } } };
+  const applied = set(cluster[name], keys).systole("apply");
+  await cluster.pass(3000);
+  await alpha.must(command);
+  await servedBy("charlie");
+  expect((await applied).code).toBeOneOf(name === "alpha" ? [0, 124] : [0]);
+  await cluster.pass(30_000);
+  expect(cluster.events("daemon.configuration.undone")).toEqual([]);
+});
+
+it.each(["", "/root/new.yaml"])(
+  "reports the undo to all that have applied a broken file %s at once",
+  async (file) => {
+    const { cluster, alpha, bravo, charlie } = await serving(["alpha"]);
+    const all = [alpha, bravo, charlie];
+    for (const one of all) {
+      const before = textOf(one);
+      set(one, web("flawed", "shop"));
+      if (file === "") continue;
+      one.write(file, textOf(one));
+      one.write(YAML, before);
+    }
+    const results = await Promise.all(all.map((one) => one.systole(`apply ${file}`.trim())));
+    expect(results).toMatchObject(all.map(() => ({ code: 1, err: expect.stringContaining("undone") })));
     await cluster.pass(DRAIN_MS);
   },
 );

@@ -66,7 +66,7 @@ export class PlannedChanges {
   /** Called before the groups are decided. */
   update(): void {
     this.#underWay = new Set(this.init.groups.filter(({ runner }) => runner.handover.stage !== "none"));
-    this.#onTrial = this.init.groups.filter(isOnTrial);
+    this.#onTrial = this.init.groups.filter((group) => group.triesChange());
   }
 
   /** Moves the group to its next stage. Returns `decision` as that stage changes it. */
@@ -201,12 +201,6 @@ export class PlannedChanges {
     const fields = { group: spec.key, why };
     this.init.emit(eventEffect("group.not-handed-over", fields));
   }
-}
-
-/** A trial ends with the restart of the services that have run on behind the new ones. */
-function isOnTrial(group: GroupClaim): boolean {
-  const { runner } = group;
-  return group.triesChange() || (runner.handover.stage === "awaiting-trial" && runner.state() === "starting");
 }
 
 /** Only the old node's release stands in the way of the start. While another peer holds the start up, the old node goes on serving. */

@@ -50,11 +50,13 @@ export function viewOf(
   const handovers = groups.flatMap((group, at) =>
     isHandedOver(group, views[at]?.servedBy, world) ? group.spec.key : [],
   );
+  const trials = groups.flatMap((group) => (group.triesChange() ? group.spec.key : []));
   return {
     stable: unrest === undefined,
     why: unrest ?? rest,
     groups: views,
     ...(handovers.length > 0 && { handovers }),
+    ...(trials.length > 0 && { trials }),
     isolation,
     ...(deaf.length > 0 && { unheardBy: deaf.map(({ name }) => name) }),
   };

@@ -55,7 +55,9 @@ export class Sequence {
 
   private nextStart(nowMs: number): NextStep {
     const { recovery, replacement, trials } = this.init;
-    const follower = replacement.isUnderWay() ? undefined : trials.takeFollower();
+    // A group that is about to move starts in the new order on the next node.
+    const isLeaving = this.init.handover.stage !== "none";
+    const follower = replacement.isUnderWay() || isLeaving ? undefined : trials.takeFollower();
     if (follower !== undefined) recovery.restart(follower.name);
     const down = recovery.hasStops() ? this.nextDown((one) => recovery.mustStop(one)) : undefined;
     if (down !== undefined) return down;

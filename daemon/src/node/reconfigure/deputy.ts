@@ -11,6 +11,8 @@ const TYPE = "systole_trial";
 const ASK_EVERY_MS = 1000;
 /** Deputies act one after the other, because an earlier one may be of release 1.1, or may have restarted. */
 const TURN_MS = 3000;
+/** A node that takes a group over does not try its new services, so they may fail only after their start, and at their first monitor. */
+const AFTER_REST_MS = 15_000;
 /** A daemon can say of so many trials that they are over. */
 const REMEMBERED = 100;
 
@@ -77,6 +79,7 @@ export class Deputy {
     const isInForce = (): boolean => isOpen() && change.isInForce();
     const apply = async (until: AbortSignal): Promise<Answer> => {
       await unlessAborted(handle.request({ kind: "record", change: { kind: "barrier" } }, until), until);
+      await pause(clock, AFTER_REST_MS, until);
       return { ok: true, reason: "", mayStillHappen: true };
     };
     const undo = async (why: string): Promise<Answer> => {

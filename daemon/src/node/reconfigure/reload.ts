@@ -124,6 +124,10 @@ export class Reloads {
     });
   }
 
+  private beforeStop(handle: ClusterHandle): Promise<void> {
+    return this.watches.beforeStop(() => handle.status().policy.trials !== undefined);
+  }
+
   /** Why a new daemon with the present files could not adopt the running groups. Undefined: it could. */
   private async obstacleToRestart(ignoresEdits = false): Promise<string | undefined> {
     const { change } = await this.configuration.consider();
@@ -152,7 +156,7 @@ export class Reloads {
     const agreement = this.agreementOf(handle, keys, deputy, services);
     const nodes = new NodeEdits(this.machine.clock, { handle, configuration, agreement, log, newcomer });
     this.agreement = agreement;
-    handle.beforeMoves.add(async ({ kind }) => (kind === "stop" ? this.watches.beforeStop() : undefined));
+    handle.beforeMoves.add(async ({ kind }) => (kind === "stop" ? this.beforeStop(handle) : undefined));
     if (agreement.isPossible) void this.upkeep(handle, agreement, nodes, keys, services);
     return {
       acceptsApply: () => agreement.isPossible,

@@ -20,6 +20,22 @@ it("keeps a change when another group fails", async () => {
   expect(answer.ok).toBe(true);
 });
 
+it("keeps a change when a node returns with old failures while a new service starts", async () => {
+  const failures = [{ node: "bravo", count: 1, exhausted: false }];
+  const states = [{ state: "started" }, { state: "starting", failures }, { state: "started", failures }];
+  const view = () => {
+    const web = {
+      key: "web",
+      owner: "alpha",
+      ...(states.length > 1 ? states.shift() : states[0]),
+    } as GroupView;
+    return { stable: web.state === "started", groups: [web] };
+  };
+  const done = async () => ({ ok: true, reason: "", mayStillHappen: true });
+  const change = { view, apply: done, isInForce: () => true, undo: done };
+  expect(await applyOrUndo(machine.clock, change, new AbortController().signal)).toMatchObject({ ok: true });
+});
+
 it.each([
   [true, ["departure"]],
   [false, ["departure", "change"]],

@@ -81,12 +81,22 @@ export class Watches {
   constructor(private readonly clock: Clock) {}
 
   async applyOrUndo(change: ChangeOnTrial, signal: AbortSignal): Promise<Answer> {
-    if (change.undo === undefined) return applyOrUndo(this.clock, change, signal);
+    const { undo: restore } = change;
+    if (restore === undefined) return applyOrUndo(this.clock, change, signal);
+    // A node that leaves does not see the cluster come to rest.
+    const undo = async (why: string): Promise<Answer> => {
+      const answer = await restore(why);
+      return this.closed.signal.aborted && !change.isInForce() ? { ...answer, ok: true } : answer;
+    };
     await pauseWhile(this.clock, () => this.departures > 0, LOOK_EVERY_MS, signal);
     if (this.departures > 0 || this.closed.signal.aborted) return STOPPING;
     this.count += 1;
     try {
-      return await applyOrUndo(this.clock, change, AbortSignal.any([signal, this.closed.signal]));
+      return await applyOrUndo(
+        this.clock,
+        { ...change, undo },
+        AbortSignal.any([signal, this.closed.signal]),
+      );
     } finally {
       this.count -= 1;
     }
@@ -105,15 +115,18 @@ export class Watches {
     }
   }
 
-  /** Afterwards no change is admitted. */
-  async beforeStop(): Promise<void> {
-    await this.ended();
+  /**
+   * Afterwards no change is admitted. `triesHere`: this node tries the change. Its engine then waits for the result itself, and must know that the
+   * node leaves, or it would restart services on a machine that shuts down.
+   */
+  async beforeStop(triesHere: () => boolean): Promise<void> {
+    await this.ended(triesHere);
     this.closed.abort();
   }
 
-  private async ended(): Promise<void> {
-    if (this.count > 0)
-      await pauseWhile(this.clock, () => this.count > 0, LOOK_EVERY_MS, timeLimit(this.clock, LAST_WATCH_MS));
+  private async ended(isEnough = (): boolean => false): Promise<void> {
+    const waits = (): boolean => this.count > 0 && !isEnough();
+    if (waits()) await pauseWhile(this.clock, waits, LOOK_EVERY_MS, timeLimit(this.clock, LAST_WATCH_MS));
   }
 }
 
@@ -130,6 +143,8 @@ class Losses {
   private readonly wereServed: ReadonlySet<string>;
   private failures: ReadonlyMap<string, number>;
   private hasNewFailure = false;
+  /** As the keys of `failures`: the nodes that have had each group. */
+  private readonly owners = new Set<string>();
 
   constructor(before: readonly GroupView[], concerned: readonly string[] | undefined) {
     // A group that moves, or whose service a package restarts, is about to be served.
@@ -142,13 +157,19 @@ class Losses {
       ),
     );
     this.failures = failuresOf(before);
+    this.noteOwners(before);
   }
 
   /** Why the change has failed. Undefined: it has not, so far. */
   look(groups: readonly GroupView[], isAtRest: boolean): string | undefined {
     const [before, served] = [this.failures, servedAmong(groups)];
     this.failures = failuresOf(groups);
-    this.hasNewFailure ||= [...this.failures].some(([key, count]) => count > (before.get(key) ?? 0));
+    this.noteOwners(groups);
+    // A node that returns brings its old failures along.
+    const ownerless = failuresOf(groups.filter(({ owner }) => owner === undefined));
+    this.hasNewFailure ||= [...this.failures].some(
+      ([key, count]) => count > (before.get(key) ?? 0) && (this.owners.has(key) || ownerless.has(key)),
+    );
     const lost = groups.filter(
       ({ key, copyOf: name = key, disabledBy }) =>
         this.wereServed.has(name) && !served.has(name) && disabledBy === undefined,
@@ -157,6 +178,10 @@ class Losses {
     if (lost.length === 0 || !(isAtRest || isFailing)) return undefined;
     const told = new Set([...lost, ...groups.filter(isFailingGroup)]);
     return firstOnes([...told].map(({ key, why }) => `${key} did not start with it (${why})`)).join(", ");
+  }
+
+  private noteOwners(groups: readonly GroupView[]): void {
+    for (const { key, owner } of groups) this.owners.add(`${key} ${owner}`);
   }
 }
 
