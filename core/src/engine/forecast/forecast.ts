@@ -210,7 +210,7 @@ export class Forecaster {
   }
 }
 
-/** What a peer is taken to see. A cut of this node is none of that peer. */
+/** The standpoint of a peer that has told none: that of this node, but with a direct link to each peer. */
 function presumed(own: Standpoint, node: string): Standpoint {
   return node === own.node ? own : { ...own, node, relayed: undefined };
 }

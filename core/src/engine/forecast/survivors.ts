@@ -20,7 +20,7 @@ export interface Standpoint {
   readonly node: string;
   /** That node, and the peers that it reaches. */
   readonly present: readonly string[];
-  /** Those of them that it reaches only through another node. Absent: none. */
+  /** The peers that the node reaches only through another node. Absent: none. */
   readonly relayed?: readonly string[] | undefined;
   /** Nodes that have left, and do not count until they return. */
   readonly gaveWay: readonly string[];

@@ -13,7 +13,7 @@ const ASK_EVERY_MS = 1000;
 const TURN_MS = 3000;
 /** A node that takes a group over does not try its new services, so they may fail only after their start, and at their first monitor. */
 const AFTER_REST_MS = 15_000;
-/** A daemon can say of so many trials that they are over. */
+/** The number of ended trials that a daemon remembers. */
 const REMEMBERED = 100;
 
 /** A deputy sends `ask`. `over`: the operator has an answer. `lost`: the daemon that answers does not know the trial. Its own daemon is silent while it goes on. */
@@ -55,12 +55,15 @@ export class Deputy {
     }
   }
 
-  /** That text is in force and on trial. A second `apply` of it would not know what was served before, and would keep the undo waiting. */
+  /**
+   * Whether the configuration `text` is in force, and its trial is not over. A second `apply` of that configuration must wait: its daemon does not know
+   * which groups were served before the change, and its reservation would delay the undo.
+   */
   isTrying(text: string): boolean {
     return [...this.foreign.values()].some((trial) => trial.text === text && trial.isInForce());
   }
 
-  /** Another change begins, so one that is not in force by now must not be mistaken for it. */
+  /** Forgets the trials whose change is not in force. Called when a new change begins, which may have the same text. */
   forgetUnrecorded(): void {
     for (const [id, trial] of this.foreign) if (!trial.isInForce()) this.foreign.delete(id);
   }
