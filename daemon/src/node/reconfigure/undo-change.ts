@@ -10,7 +10,7 @@ const LOOK_EVERY_MS = 100;
 const ASK_EVERY_MS = 5000;
 /** @limit Resources: Time for which a failure undoes an `apply`. The change stays in force. */
 export const LONGEST_WATCH_MS = 900_000;
-/** @limit Resources: Time for which the stop or restart of a daemon waits for an `apply` on its node. Another node undoes the change. */
+/** @limit Resources: Time for which the stop or restart of a daemon waits for an `apply` on its node. Another node undoes the change, unless it needed new daemons. */
 const LAST_WATCH_MS = 30_000;
 const STOPPING: Answer = {
   ok: false,
