@@ -85,6 +85,8 @@ async function boot(name: Name): Promise<void> {
   const options = { name, number: NUMBERS[name], disks, consoleLog: consoleOf(name), reachesHost: true };
   machines.set(name, await bootMachine(host, options));
   await machine(name).must(`cp -rp ${directory}/etc /etc/systole`);
+  // A reset destroys the log, which alone tells its cause.
+  await machine(name).must("setsid tail -F /var/log/systole >/dev/ttyS0 2>/dev/null &");
 }
 
 const startDaemon = (name: Name) =>
@@ -159,9 +161,9 @@ async function takeover(fault: (name: Name) => unknown): Promise<boolean> {
 afterEach(async ({ task }) => {
   // A second writer would repeat a number, and so would one that finds a flushed row missing.
   const isOrdered = rows.every(({ number }, index) => number > (rows[index - 1]?.number ?? 0));
-  for (const [name, one] of task.result?.state === "fail" || !isOrdered ? machines : [])
+  for (const name of task.result?.state === "fail" || !isOrdered ? machines.keys() : [])
     process.stderr.write(
-      `${name}\n${one.isOff() ? readFileSync(consoleOf(name), "latin1").slice(-500) : await one.must("tail -60 /var/log/systole")}`,
+      `${name}\n${readFileSync(consoleOf(name), "latin1").replaceAll(/row \d+;\s*/g, "")}`,
     );
   if (!isOrdered) throw new Error(`the rows are out of order: ${JSON.stringify(rows)}`);
 });
