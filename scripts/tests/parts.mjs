@@ -14,7 +14,7 @@ import { root } from "./run.mjs";
  * @property {readonly string[]} [optional] The same for programs without which a few tests are skipped. Only `verify` runs them.
  * @property {(file: string) => string} [batch] Files with the same answer are one job, because each is shorter than the start of a process.
  * @property {boolean} [computes] Its tests have no real timers, so they can wait for the processor.
- * @property {boolean} [isAlone] Each of its files keeps all cores busy.
+ * @property {boolean} [isAlone] Each of its files needs all cores.
  * @property {boolean} [inGate] `npm test` runs it.
  * @property {readonly string[]} [inputs] Inputs that reach its tests by other ways than through the files of the checkout.
  * @property {number} [workers] How many of its files `npm run test:PART` runs at once. Default: the number of cores.
@@ -174,6 +174,8 @@ export const SUITES = [
     needs: [PROGRAMS, "scripts/prepare-machines.sh"],
     // A virtual machine reads the checkout without leaving access times.
     inputs: [PRODUCT, "test/src/machines/init"],
+    // The daemons of a lab have a higher priority than qemu, and a guest that they starve is rightly reset by its watchdog.
+    isAlone: true,
     workers: 1,
   },
 ];
