@@ -101,7 +101,7 @@ export interface ReplicatingAgent extends ResourceAgent {
   restart?(resource: ResourceSpec, signal: AbortSignal): Promise<void>;
   /** Makes a standby stream from `source`, which may be a standby too, or from none. */
   follow(resource: ResourceSpec, source: CopySource | undefined, signal: AbortSignal): Promise<void>;
-  /** Makes a drained standby the primary. `confirmers` are in force before its first write. */
+  /** Makes a drained standby the primary. `confirmers` are in force before its first write. It may restart the server. */
   lead(resource: ResourceSpec, confirmers: Confirmers, signal: AbortSignal): Promise<void>;
   /** Puts other confirmers in force on the primary. Resolves when they have all that was acknowledged before. */
   confirm(resource: ResourceSpec, confirmers: Confirmers, signal: AbortSignal): Promise<void>;

@@ -169,6 +169,8 @@ export interface Memory {
   /** By node: when the primary last saw its standby stream, or began to expect that. */
   readonly streamedAtMs: Map<string, number>;
   standsBackUntilMs: number;
+  /** The step `lead` is under way. */
+  isPromoting: boolean;
   /** The data was prepared by `found`. */
   isFounded: boolean;
   /** What an operator has asked for, until it has begun. */

@@ -16,6 +16,8 @@ import { mayResume } from "./primary.js";
 /** Whether this standby, whose data is current, could be promoted soon. */
 export function isFit(facts: Facts, memory: Memory): boolean {
   const { self, note, copy, wish } = facts;
+  // A promotion may restart the server. Another copy would have to do the same.
+  if (memory.isPromoting && (copy.server === "stopped" || copy.server === "starting")) return true;
   if (note.syncSet === undefined || copy.server !== "running") return false;
   const primary = livePrimary(facts);
   if (primary !== undefined)

@@ -73,6 +73,7 @@ export class Replica {
     enforced: undefined,
     streamedAtMs: new Map(),
     standsBackUntilMs: -Infinity,
+    isPromoting: false,
     isFounded: false,
     order: undefined,
     replaced: undefined,
@@ -158,6 +159,7 @@ export class Replica {
   /** Called before a step. Its effect is unknown until `done`. */
   begins(step: ReplicaStep, nowMs: number): void {
     const { memory } = this;
+    memory.isPromoting = step.kind === "lead";
     if (step.kind === "follow") memory.source = "unknown";
     if (step.kind === "confirm") memory.confirmed = memory.enforced = undefined;
     if (["start", "stop", "rewind", "copy"].includes(step.kind)) {

@@ -93,6 +93,35 @@ it("keeps a primary whose disk is only slow", async () => {
   expect(cluster.view()).toMatchObject({ primary: "bravo", term });
 });
 
+it.each([
+  ["move", "stopped"],
+  ["move", "starting"],
+  ["failover", "stopped"],
+  ["failover", "starting"],
+] as const)(
+  "completes a %s whose promotion restarts the server, which is %s for long",
+  async (act, state) => {
+    const { cluster, time, alpha, bravo } = await open("three nodes");
+    const { term = 0 } = cluster.view() ?? {};
+    alpha.server.restartsAs = state;
+    if (act === "move") cluster.preferred = alpha;
+    else cluster.powerOff(bravo);
+    await time.run(15_000);
+    alpha.server.restartsAs = undefined;
+    expect(await cluster.serves(5000)).toBe(true);
+    expect(cluster.view()).toMatchObject({ primary: "alpha", term: term + 1 });
+  },
+);
+
+it("promotes another copy if the disk hangs in the restart of a promotion", async () => {
+  const { cluster, time, alpha } = await open("three nodes");
+  [alpha.server.restartsAs, cluster.preferred] = ["starting", alpha];
+  await time.run(10_000, () => alpha.server.isPrimary);
+  await time.run(1000);
+  alpha.server.isHung = true;
+  expect(await cluster.serves(45_000)).toBe(true);
+});
+
 it("lets its standby stop and return although the primary cannot save", async () => {
   const { cluster, alpha, bravo } = await open("two nodes and a witness");
   bravo.isDiskFull = true;

@@ -36,6 +36,8 @@ export class ModelServer {
   isHeldUp = false;
   /** It has data that is in no log, and that a crash or a start as a standby loses. */
   hasUnlogged = false;
+  /** A promotion restarts it, and it stays in this state until the field is cleared. */
+  restartsAs: "stopped" | "starting" | undefined;
   /** See `CopyState`. */
   lacks: string | undefined;
   private isDormant = false;
@@ -79,6 +81,7 @@ export class ModelServer {
   /** `share`: of what it lacks, and of what it has not applied. */
   advance(share: number): void {
     if (this.state === "stopped" || this.isFrozen || this.isHung) return;
+    if (this.isPrimary && this.restartsAs !== undefined) return;
     this.state = "running";
     if (this.isPrimary) return this.release();
     if (!this.isHeldUp) this.applied += Math.ceil((this.log.length - this.applied) * share);
@@ -138,12 +141,10 @@ export class ModelServer {
       found: (_, signal) => step(signal, () => undefined),
       follow: (_, source, signal) =>
         onServer(signal, () => (this.isDormant && !source ? undefined : this.startAsStandby(source))),
-      lead: (_, confirmers, signal) =>
-        onServer(signal, () => {
-          [this.isPrimary, this.confirmers, this.source] = [true, confirmers, undefined];
-          if (this.isDormant) [this.state, this.isDormant] = ["running", false];
-          else this.log.push(around.newEntry());
-        }),
+      lead: async (_, confirmers, signal) => {
+        await onServer(signal, () => this.promote(confirmers));
+        if (this.restartsAs !== undefined) await this.restartSlowly(signal);
+      },
       confirm: async (_, confirmers, signal) => {
         await onServer(signal, () => void (this.confirmers = confirmers));
         for (
@@ -156,6 +157,18 @@ export class ModelServer {
       rewind: (_, source, signal) => this.replace(source, signal, true),
       copy: async (_, source, signal) => void (await this.replace(source, signal, false)),
     };
+  }
+
+  private promote(confirmers: Confirmers): void {
+    [this.isPrimary, this.confirmers, this.source] = [true, confirmers, undefined];
+    if (this.isDormant) [this.state, this.isDormant] = ["running", false];
+    else this.log.push(this.around.newEntry());
+  }
+
+  private async restartSlowly(signal: AbortSignal): Promise<void> {
+    for (this.shutDown(); this.restartsAs !== undefined; await this.around.sleep(signal))
+      this.state = this.restartsAs;
+    this.state = "running";
   }
 
   private startAsStandby(source: CopySource | undefined): void {
@@ -190,7 +203,7 @@ export class ModelServer {
     const { identity, copyId, isPrimary, isUsed, state, confirmers, log } = this;
     const ofData = {
       ...(identity !== undefined && { identity, copyId, isPrimary, isUsed }),
-      ...(this.isHung && state === "running" && { stall: "its disk hangs" }),
+      ...(this.isHung && (state === "running" || state === this.restartsAs) && { stall: "its disk hangs" }),
     };
     if (this.isDormant)
       return {
