@@ -80,7 +80,7 @@ async function verify(jobs, trustsGreen) {
     return outcome;
   };
   const isReady = async ({ needs }) => needs.every((need) => provided.get(need));
-  const slowness = slownessOf(JOBS, (job) => results.last(job));
+  const slowness = () => slownessOf(JOBS, (job) => results.last(job));
   await runJobs([...due.keys()], { perform, isReady, quietMs: 60_000, slowness });
   console.log(`\nThis run took ${process.uptime().toFixed(0)} s.`);
 }

@@ -49,10 +49,11 @@ export function slownessOf(jobs, outcomeOf) {
 /**
  * `isReady` resolves when a job has what it needs, or with false if it cannot run. After `quietMs` without a line, the running jobs are named.
  * @param {readonly Job[]} jobs
- * @param {{ perform: (job: Job) => Promise<JobOutcome>, isReady?: (job: Job) => Promise<boolean>, quietMs: number, slowness?: number }} options
+ * @param {{ perform: (job: Job) => Promise<JobOutcome>, isReady?: (job: Job) => Promise<boolean>, quietMs: number, slowness?: () => number }} options
  * @returns {Promise<readonly JobOutcome[]>}
  */
-export async function runJobs(jobs, { perform, isReady = async () => true, quietMs, slowness = 1 }) {
+export async function runJobs(jobs, { perform, isReady = async () => true, quietMs, slowness = () => 1 }) {
+  let factor = slowness();
   const [pool, times, outcomes] = [new Pool(), readTimes(), []];
   const progress = setInterval(() => {
     const names = [...pool.running].map(({ name }) => name).join(", ");
@@ -61,8 +62,14 @@ export async function runJobs(jobs, { perform, isReady = async () => true, quiet
   const runOne = async (job) => {
     if (!(await isReady(job))) return;
     const { seconds, cpuSeconds } = times.get(job.name) ?? UNKNOWN;
-    const entry = { ...job, seconds, weight: job.isAlone ? Infinity : (slowness * cpuSeconds) / seconds };
-    const outcome = await pool.run(entry, () => perform(job));
+    const entry = {
+      ...job,
+      seconds,
+      get weight() {
+        return job.isAlone ? Infinity : (factor * cpuSeconds) / seconds;
+      },
+    };
+    const outcome = await pool.run(entry, () => perform(job).finally(() => (factor = slowness())));
     const title = `[${outcomes.push(outcome)}/${jobs.length}] ${job.name}`;
     printEnd(
       title,
