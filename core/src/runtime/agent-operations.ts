@@ -338,7 +338,7 @@ async function performed(
 async function perform(
   agent: ResourceAgent,
   spec: ResourceSpec,
-  { action, urgent = false, handover = false }: AgentOrder,
+  { action, urgent = false, restarts = false, handover = false }: AgentOrder,
   options: OperationOptions,
   signal: AbortSignal,
 ): Promise<OperationResult> {
@@ -347,7 +347,7 @@ async function perform(
     return { ok: true, state: action === "announce" || action === "adopt" ? "running" : "stopped" };
   const answer: unknown = await agent[action](spec, signal, {
     ...options,
-    ...(action === "stop" && { urgent }),
+    ...(action === "stop" && { urgent, ...(agent.supports.replication === true && { restarts }) }),
     ...(handover && { handover }),
   });
   if (isOperationResult(answer)) return answer;

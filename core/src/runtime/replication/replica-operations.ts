@@ -2,7 +2,7 @@
 // start to its stop, whatever its server does meanwhile: the keeper repairs it, and its promotion score tells placement whether it can be the primary.
 import { confirmerOn } from "../../engine/replication/copy-names.js";
 import { type Facts, heardPeers, livePrimary } from "../../engine/replication/facts.js";
-import { type OperationResult, type ResourceAgent } from "../../ports/index.js";
+import { type AgentOrder, type OperationResult, type ResourceAgent } from "../../ports/index.js";
 import type { ReplicaKeeper } from "./replica-keeper.js";
 
 /** @limit Databases: Wait of a start for its server, and of a stop for the other copies to go on without this one. The operation goes on. */
@@ -52,11 +52,15 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
         ),
       );
     },
-    stop: async (_, signal, { urgent = false } = {}) => {
+    stop: async (
+      _,
+      signal,
+      { urgent = false, restarts = false }: Pick<AgentOrder, "urgent" | "restarts"> = {},
+    ) => {
       const keeper = use();
       if (!urgent && keeper.facts?.wish !== "stopped") {
         keeper.want("leaving");
-        await keeper.until((facts) => facts.isUrgent || isDispensable(facts), signal, SETTLE_MS);
+        await keeper.until((facts) => facts.isUrgent || isDispensable(facts, restarts), signal, SETTLE_MS);
       }
       if (signal.aborted) return resultOf(keeper, false);
       keeper.want("stopped", urgent);
@@ -84,10 +88,10 @@ function resultOf({ facts, report, cluster }: ReplicaKeeper, isDone: boolean): O
   };
 }
 
-/** No commit waits for this copy, and no election. */
-function isDispensable(facts: Facts): boolean {
+/** No commit waits for this copy, and no election. None begins while a copy `restarts`, because placement waits for its start. */
+function isDispensable(facts: Facts, restarts: boolean): boolean {
   const primary = livePrimary(facts)?.report;
   if (primary !== undefined)
     return [primary.confirmers, primary.syncSet].every((one) => confirmerOn(facts.self, one) === undefined);
-  return heardPeers(facts).every(({ report }) => !report.isAvailable || report.isLeaving);
+  return restarts || heardPeers(facts).every(({ report }) => !report.isAvailable || report.isLeaving);
 }
