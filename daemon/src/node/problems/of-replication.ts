@@ -22,8 +22,9 @@ export const REPLICATION_PROBLEMS = {
     subject: "group",
   },
   "failover-unsafe": {
-    text: "no standby would take over {group} if {primary} failed now: {why}",
-    matters: "if the primary's machine fails, nothing can be written until it is back",
+    text: "no standby is ready to take over {group} if {primary} fails: {why}",
+    matters:
+      "if the primary's machine fails, nothing can be written until it is back, or a standby takes over that lacks something",
     advice: "remove that cause; a standby that is catching up needs only time",
     meaning: "An update waits by itself until a failover is as safe as before.",
     ofCluster: true,
@@ -82,7 +83,7 @@ export const REPLICATION_PROBLEMS = {
   },
   "replica-trouble": {
     text: "{group} on {node}: {trouble}",
-    matters: "its disk may fill up, or its backups be incomplete",
+    matters: "its disk may fill up, its backups be incomplete, or a setting have no effect",
     advice: "remove the cause on {node}",
     meaning: "For example, the archive takes no log.",
     ofCluster: true,
