@@ -70,7 +70,7 @@ describe.runIf(process.getuid?.() === 0 && fs.statSync("/").uid === 0)("the acco
       printf '%s\\n' "PATH = '$PWD/bin'" "HOME = $PWD" "NOTE = 'it's \\$a'" >environment`);
     here = installation({ cluster: "15/main" });
     here.account.provideDirectory = async () => undefined;
-    await expect(launch(here, false, "db", signal)).rejects.toThrow("does not start");
+    await expect(launch(here, {}, "db", signal)).rejects.toThrow("does not start");
     await new Archive(here).flush(signal);
     expect(shell("cat own/started own/data/archived")).toBe("it's $a\nit's $a");
     expect(fs.existsSync(`${root}/own/ran`)).toBe(false);

@@ -8,6 +8,7 @@ import { alter, alteredSettings, autoFile } from "./auto-conf.js";
 import { isUnder, type Settings } from "./contract.js";
 import { environmentFile } from "./environment.js";
 import type { Installation, Paths } from "./installation.js";
+import { isLimit } from "./limits.js";
 import type { Ask } from "./session.js";
 import { configured, serverFile } from "./settings.js";
 import { listed } from "./survey.js";
@@ -114,7 +115,10 @@ export function differences(
     (name) => ours[name] !== theirs[name] && counts(name),
   );
   const [altered, written] = [other.filter(isAltered), other.filter((name) => !isAltered(name))];
-  const old = pending.filter((name) => own.started[name] !== primary.started[name] && counts(name));
+  // A standby's limits can only be higher, with which it would serve as well.
+  const old = pending.filter(
+    (name) => own.started[name] !== primary.started[name] && counts(name) && !isLimit(name),
+  );
   return [
     altered.length > 0 && `${listed("the primary's setting", altered)} (see ALTER SYSTEM on both)`,
     written.length > 0 && listed("the primary's setting", written),

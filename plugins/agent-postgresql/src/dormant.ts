@@ -1,10 +1,11 @@
-// A primary that was shut down in order. A start as a standby would empty its unlogged tables, and another primary may lack its slots. So it
-// stands for election without a server: its log ends with the last checkpoint.
+// A primary that was shut down in order. A start as a standby would empty its unlogged tables and keep limits that were lowered, and another
+// primary may lack its slots. So it stands for election without a server: its log ends with the last checkpoint.
 import { join } from "node:path";
 import { type CopyState, errorText } from "@systole/sdk";
 import { controlData, hasUnloggedTables, isStandby, slotsOfOwner } from "./data-directory.js";
 import { controlFile } from "./identity.js";
 import type { Installation } from "./installation.js";
+import { higherLimits } from "./limits.js";
 import { isForced } from "./timelines.js";
 import { endOfLog, positionOf } from "./wal.js";
 
@@ -22,11 +23,11 @@ export class Dormant {
     const { here, failure } = this;
     const { account, paths } = here;
     if ((await isStandby(here)) || (await isForced(here))) return false;
-    if ((await slotsOfOwner(here)).length === 0 && !(await hasUnloggedTables(here, signal))) return false;
     const [writtenMs, control] = [await this.writtenMs(), await controlData(here, signal)];
     if (
       control["Database cluster state"] !== "shut down" ||
-      (await account.exists(join(paths.data, "recovery.signal")))
+      (await account.exists(join(paths.data, "recovery.signal"))) ||
+      !(await this.wouldLose(signal))
     )
       return false;
     if (failure !== undefined && here.host.clock.nowMs() < failure.untilMs) throw new Error(failure.reason);
@@ -59,6 +60,12 @@ export class Dormant {
     this.known = undefined;
     if (error !== undefined)
       this.failure = { reason: errorText(error), untilMs: this.here.host.clock.nowMs() + RETRY_MS };
+  }
+
+  private async wouldLose(signal: AbortSignal): Promise<boolean> {
+    const { here } = this;
+    if ((await slotsOfOwner(here)).length > 0 || (await hasUnloggedTables(here, signal))) return true;
+    return Object.keys(await higherLimits(here, signal).catch(() => ({}))).length > 0;
   }
 
   private async writtenMs(): Promise<number | undefined> {

@@ -9,22 +9,13 @@ import {
 } from "@systole/sdk/node";
 import { accessSettings, refreshCopies } from "./access.js";
 import { ofProcess, userOf } from "./account.js";
-import { pinned } from "./contract.js";
+import { pinned, type Settings } from "./contract.js";
 import { controlData } from "./data-directory.js";
 import { provideSocketDirectory } from "./debian.js";
 import { environmentOf } from "./environment.js";
 import type { Installation } from "./installation.js";
 import { lastComplaint } from "./server-log.js";
-import { configured, serverFile } from "./settings.js";
-
-/** Settings that must not be lower on a standby than in its control file, by their labels there. */
-const AT_LEAST: Readonly<Record<string, string>> = {
-  max_connections: "max_connections setting",
-  max_worker_processes: "max_worker_processes setting",
-  max_wal_senders: "max_wal_senders setting",
-  max_prepared_transactions: "max_prepared_xacts setting",
-  max_locks_per_transaction: "max_locks_per_xact setting",
-};
+import { serverFile } from "./settings.js";
 
 /** How long a fast and an immediate shutdown may take before the next stronger one follows. */
 const FAST_MS = 20_000;
@@ -61,49 +52,21 @@ export async function findPostmaster(here: Installation): Promise<Postmaster | u
   };
 }
 
-/** The settings with which the server was started above the configured ones. */
-export function raisedSettings({ args }: Postmaster): readonly string[] {
-  return Object.keys(AT_LEAST).filter((name) => args.some((word) => word.startsWith(`--${name}=`)));
-}
-
-/** The settings whose value in the control file differs from `valueOf` in the direction of `sign`, each with that value. */
-export async function besideControlFile(
-  here: Installation,
-  sign: 1 | -1,
-  valueOf: (name: string) => Promise<string | undefined>,
-  signal: AbortSignal,
-): Promise<readonly (readonly [string, number])[]> {
-  const entries = Object.entries(AT_LEAST);
-  const [control, ...values] = await Promise.all([
-    controlData(here, signal),
-    ...entries.map(([name]) => valueOf(name)),
-  ]);
-  return entries.flatMap(([name, label], index) =>
-    Math.sign(Number(control[label]) - Number(values[index])) === sign
-      ? [[name, Number(control[label])] as const]
-      : [],
-  );
-}
-
-/** Resolves when the postmaster has taken the data directory. It opens later. */
+/** Resolves when the postmaster has taken the data directory. It opens later. `raised`: limits that override the configured ones. */
 export async function launch(
   here: Installation,
-  isStandby: boolean,
+  raised: Settings,
   scope: string,
   signal: AbortSignal,
 ): Promise<void> {
   const { paths } = here;
   await endLeftovers(here, signal);
-  const file = serverFile(paths);
-  const raised = isStandby
-    ? await besideControlFile(here, 1, (name) => configured(here, name, signal, file), signal)
-    : [];
   const options = [
-    ["config_file", file],
+    ["config_file", serverFile(paths)],
     ["data_directory", paths.data],
     ...(await accessSettings(here)),
     ...Object.entries(pinned("server", await here.version(signal))),
-    ...raised,
+    ...Object.entries(raised),
   ].map(([name, value]) => `--${name}=${value}`);
   await provideSocketDirectory(here);
   const server = [

@@ -16,6 +16,7 @@ it.each([
   ],
   ['10:00 UTC,,,7,,0,PANIC,53100,"no space",,,', "no space"],
   ['{"pid":7,"error_severity":"FATAL","state_code":"F0000","message":"no key"}', "no key"],
+  ["FATAL:  of the last time\npostgres: max_connections is too low", "max_connections is too low"],
   ["FATAL:  of the last time\nLOG:  starting PostgreSQL 15", undefined],
 ])("finds the cause in %j", (log, cause) => expect(causeAmong(entriesOf(log))).toBe(cause));
 

@@ -37,6 +37,9 @@ export async function lastMessage(here: Installation, pattern: RegExp): Promise<
 }
 
 export function causeAmong(entries: readonly Entry[], wasOpen = false): string | undefined {
+  // A server that refuses its settings may not begin its log, so all before is of an earlier one.
+  const refusal = /^postgres: (.+)/.exec(entries.at(-1)?.text ?? "")?.[1];
+  if (refusal !== undefined) return refusal;
   // In an open server FATAL ends only one session, unless it comes from the process that replays the log.
   const replayEnded = entries.findLastIndex(({ text }) => /^startup process .* exited/.test(text));
   const ofServer = wasOpen ? entries.slice(0, replayEnded + 1) : entries;

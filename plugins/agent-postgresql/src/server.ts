@@ -1,6 +1,6 @@
 // The server on this machine, and the changes of its role.
 import { join } from "node:path";
-import { type Confirmers, type CopySource, timeLimit, waitFor } from "@systole/sdk";
+import { type Confirmers, type CopySource, errorText, timeLimit, waitFor } from "@systole/sdk";
 import { isAlive } from "@systole/sdk/node";
 import { processAt } from "@systole/sdk/node";
 import { accessSettings, prepareAccess } from "./access.js";
@@ -12,8 +12,9 @@ import { Dormant } from "./dormant.js";
 import { keepEnvironment } from "./environment.js";
 import { markComplete } from "./identity.js";
 import type { Installation } from "./installation.js";
+import { higherLimits } from "./limits.js";
 import { Observer } from "./observer.js";
-import { findPostmaster, launch, type Postmaster, raisedSettings, send, shutDown } from "./postmaster.js";
+import { findPostmaster, launch, type Postmaster, send, shutDown } from "./postmaster.js";
 import { routeTo } from "./primary-facts.js";
 import { createRoles } from "./roles.js";
 import { lastComplaint } from "./server-log.js";
@@ -42,6 +43,8 @@ export class Server {
   source: CopySource | undefined;
   /** It was promoted, and has not been asked for a checkpoint since. */
   needsCheckpoint = false;
+  /** Why the primary has kept limits that were lowered, as a sentence. */
+  whyLimitsKept: string | undefined;
   /** Whether commits wait at all is a flag that only the checkpointer sets. This is the process in which it is known to be set. */
   private waitsIn: number | undefined;
 
@@ -101,7 +104,8 @@ export class Server {
     await here.account.write(join(here.paths.data, "standby.signal"), "");
     await here.account.remove(join(here.paths.data, "recovery.signal"));
     await this.setSource(source, signal);
-    await launch(here, true, this.resource, signal);
+    this.whyLimitsKept = undefined;
+    await launch(here, await higherLimits(here, signal), this.resource, signal);
     this.waitsIn = (await findPostmaster(here))?.pid;
   }
 
@@ -167,8 +171,6 @@ export class Server {
     this.needsCheckpoint = true;
     await this.setRole(await this.primaryRole(confirmers, signal), signal);
     await setForced(here, false);
-    // Only a primary can start with lower limits than its control file has.
-    if (raisedSettings(postmaster).length > 0) await this.restart(signal);
   }
 
   async restart(signal: AbortSignal): Promise<void> {
@@ -234,7 +236,21 @@ export class Server {
   private async startAsPrimary(signal: AbortSignal): Promise<void> {
     const { here } = this;
     await Promise.all([this.prepareFiles(signal), setStartedAtBoot(here, false, signal)]);
-    await launch(here, false, this.resource, signal);
+    this.whyLimitsKept = undefined;
+    try {
+      await this.open({}, signal);
+    } catch (error) {
+      const former = await higherLimits(here, signal);
+      const names = Object.keys(former).join(" and ");
+      if (names === "") throw error;
+      await this.open(former, signal);
+      this.whyLimitsKept = `it has kept its former ${names}, because with less ${errorText(error)}`;
+    }
+  }
+
+  private async open(raised: Settings, signal: AbortSignal): Promise<void> {
+    const { here } = this;
+    await launch(here, raised, this.resource, signal);
     await here.until(async () => (await findPostmaster(here))?.isOpen !== false, signal);
     if ((await findPostmaster(here)) === undefined)
       throw new Error(`PostgreSQL does not start: ${await lastComplaint(here)}`);

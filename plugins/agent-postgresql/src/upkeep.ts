@@ -5,7 +5,8 @@ import { ifRefused } from "./account.js";
 import { type Archive, ARCHIVER, type Archiver } from "./archive.js";
 import { Comparison } from "./comparison.js";
 import { keepId } from "./identity.js";
-import { besideControlFile, loadCopies, type Postmaster, raisedSettings } from "./postmaster.js";
+import { higherLimits, isLimit, overriddenLimits } from "./limits.js";
+import { loadCopies, type Postmaster } from "./postmaster.js";
 import { ProfileWriter } from "./profile.js";
 import { admitRewind, setPassword } from "./roles.js";
 import type { Server } from "./server.js";
@@ -39,12 +40,13 @@ export class Upkeep {
 
   /** What it has found out about a server that runs. */
   findings(isPrimary: boolean): Partial<CopyState> {
-    const { profile, archive, stall } = this;
+    const { server, profile, archive, stall } = this;
+    const ofLimits = server.observer.pendingSettings.some(isLimit) ? server.whyLimitsKept : undefined;
     if (isPrimary) void profile?.refreshIfChanged().catch(() => undefined);
     const found = isPrimary
       ? {
           notice: profile && `${profile.digest ?? ""} ${archive.unarchived ?? ""}`,
-          trouble: archive.trouble ?? profile?.trouble(),
+          trouble: archive.trouble ?? profile?.trouble() ?? ofLimits,
           unreplicated: profile?.unreplicated(),
         }
       : { lacks: this.comparison?.lacks(), cannotFollow: stall.cannotFollow, reason: stall.unreachable };
@@ -102,8 +104,7 @@ export class Upkeep {
     await server.keepRole(signal);
     const isPaused = (await ask("select where pg_is_wal_replay_paused()")).length > 0;
     // It has paused because the primary has higher limits. Going on ends the server, and the next one starts with those.
-    if (isPaused && (await this.besideControlFile(1, signal)).length > 0)
-      await ask("select pg_wal_replay_resume()");
+    if (isPaused && (await this.hasLowerLimits(signal))) await ask("select pg_wal_replay_resume()");
     const {
       position = 0,
       receiver = null,
@@ -128,24 +129,19 @@ export class Upkeep {
 
   private async noteSettings(postmaster: Postmaster, signal: AbortSignal): Promise<void> {
     const rows = await this.server.asker(signal)<{ name: string }>(PENDING);
-    const raised = raisedSettings(postmaster);
-    // A pinned setting stays on the command line after a restart. A raised limit does not.
-    const isPinned = (name: string): boolean =>
-      !raised.includes(name) && postmaster.args.some((word) => word.startsWith(`--${name}=`));
-    const lowered =
-      raised.length === 0
-        ? []
-        : (await this.besideControlFile(-1, signal)).filter((name) => raised.includes(name));
+    const isOnCommandLine = (name: string): boolean =>
+      postmaster.args.some((word) => word.startsWith(`--${name}=`));
     this.server.observer.pendingSettings = [
-      ...new Set([...rows.flatMap(({ name }) => (isPinned(name) ? [] : name)), ...lowered]),
+      ...rows.flatMap(({ name }) => (isOnCommandLine(name) ? [] : name)),
+      ...(await overriddenLimits(this.server.here, postmaster, signal)),
     ];
   }
 
-  private async besideControlFile(sign: 1 | -1, signal: AbortSignal): Promise<readonly string[]> {
+  private async hasLowerLimits(signal: AbortSignal): Promise<boolean> {
     const { server } = this;
     const valueOf = async (name: string): Promise<string | undefined> =>
       (await server.asker(signal)<{ value: string }>("select current_setting($1) as value", [name]))[0]
         ?.value;
-    return (await besideControlFile(server.here, sign, valueOf, signal)).map(([name]) => name);
+    return Object.keys(await higherLimits(server.here, signal, valueOf)).length > 0;
   }
 }

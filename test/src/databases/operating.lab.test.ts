@@ -32,6 +32,10 @@ const standby = (): string => native.lab.names.find((name) => name !== primary()
 const systole = (...args: readonly string[]): Promise<string> => native.lab.systole("alpha", ...args);
 const result = (...args: readonly string[]) => resultOf(native.lab.node("alpha"), args);
 const wishes = async (): Promise<unknown> => (await native.lab.status("alpha"))?.record?.wishes;
+const alter = async (change: string): Promise<void> => {
+  for (const statement of [`alter system ${change}`, "select pg_reload_conf()"])
+    await native.sql(primary(), statement);
+};
 const passesCheck = (): Promise<unknown> =>
   native.until("a status without problems", async () => (await result("status", "--check")).code === 0);
 
@@ -83,6 +87,43 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await passesCheck();
   });
 
+  it("serves on with a limit that PostgreSQL does not start with, also after a failover", LONG, async () => {
+    const first = primary();
+    await alter("set max_connections = 3");
+    expect(await result("restart", "db")).toMatchObject({
+      ok: false,
+      reason: expect.stringMatching(/kept its former max_connections.*superuser_reserved_connections/),
+    });
+    expect(await native.whole()).toBe(first);
+    expect(await systole("status")).toContain("kept its former max_connections");
+    expect(await native.view(first.name)).toMatchObject({ isFailoverSafe: true });
+    const servers = native.lab.nodes.map((machine) => native.serverOf(machine)[0]);
+    await native.lab.power.switchOff(first.name);
+    await native.writesAgain();
+    expect(servers).toContain(native.serverOf(primary())[0]);
+    await native.lab.power.switchOn(first.name);
+    await native.whole();
+    await alter("reset max_connections");
+    await passesCheck();
+  });
+
+  it.each(["", "unlogged"])("restarts only the primary, with a table that is %j", LONG, async (kind) => {
+    await native.sql(primary(), `create ${kind} table staged as select 42`);
+    if (kind !== "")
+      await native.until("the survey", async () => JSON.stringify(await native.view("alpha")).includes(kind));
+    const sinceMs = monotonicMs();
+    await systole("restart", "db", "--node", primary().name);
+    await native.writesAgain();
+    // For so long a stop would wait for an election, which does not begin before the copy is back.
+    expect(native.longestGapMs(sinceMs)).toBeLessThan(10_000);
+    expect(await native.sql(await native.whole(), "table staged; drop table staged")).toBe("42");
+    await native.until(
+      "the survey",
+      async () => !JSON.stringify(await native.view("alpha")).includes("unlogged"),
+    );
+    await passesCheck();
+  });
+
   it("updates the primary last", LONG, async () => {
     const { name } = primary();
     const { state, updated, problem } = await resultOf(native.lab.node(standby()), UPDATE);
@@ -129,11 +170,11 @@ describeInLab("operating PostgreSQL on three nodes", () => {
 describeInLab("operating PostgreSQL on one node, and on two without a witness", () => {
   useCluster({ nodes: TWO, members: ["alpha"] });
 
-  it("simply restarts the only copy", LONG, async () => {
-    const [before] = native.serverOf(primary());
+  it("simply restarts the only copy, also for a lower limit", LONG, async () => {
+    await alter("set max_connections = 30");
     await systole("restart", "db");
     await passesCheck();
-    expect(native.serverOf(primary())[0]).not.toBe(before);
+    expect(await native.sql(primary(), "show max_connections")).toBe("30");
   });
 
   it("leaves it to doctor that no standby takes over by itself", LONG, async () => {

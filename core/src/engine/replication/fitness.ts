@@ -16,7 +16,7 @@ import { mayResume } from "./primary.js";
 /** Whether this standby, whose data is current, could be promoted soon. */
 export function isFit(facts: Facts, memory: Memory): boolean {
   const { self, note, copy, wish } = facts;
-  // A promotion may restart the server. Another copy would have to do the same.
+  // A promotion starts a dormant server, and may restart another. That is no failure.
   if (memory.isPromoting && (copy.server === "stopped" || copy.server === "starting")) return true;
   if (note.syncSet === undefined || copy.server !== "running") return false;
   const primary = livePrimary(facts);

@@ -1,8 +1,9 @@
 // `systole restart` of a replicated group, with one switchover instead of an outage.
 //
 // 1. The standbys are restarted, one at a time.
-// 2. One of them becomes the primary, and the former primary is restarted. A primary with subscribers or unreplicated data is restarted in place.
-// 3. Copies that still need a restart get one more: a standby can lower some limits only after its primary has.
+// 2. One of them becomes the primary, and the former primary is restarted. A primary with subscribers or unreplicated data is restarted in place. So it
+//    is if the standbys still need a restart: they can lower some limits only after their primary has.
+// 3. This is repeated for the copies that still need a restart.
 //
 // Invariant: a step begins only when all copies follow, and a failover is as safe as at the beginning.
 import { type OperatorRequest, type RecordChange } from "@systole/core/ports";
@@ -22,7 +23,7 @@ import {
   shortfallOf,
   successorsOf,
 } from "../../node/status/replication.js";
-import type { Replication } from "../../node/status/replication-schema.js";
+import type { Copy, Replication } from "../../node/status/replication-schema.js";
 import { hasOpenJob, whyLocked } from "../jobs/index.js";
 import type { Order } from "./replica-service.js";
 
@@ -37,6 +38,8 @@ const UPKEEP_MS = 6000;
 const SETTINGS_MS = 3000;
 /** A copy that has failed for so long will not start without an operator. */
 const FAILED_MS = 15_000;
+/** One more than a lowered limit needs, because the first may begin before the copies know of it. */
+const ROUNDS = 3;
 /** For undoing the moves, also after the operator's time is over. */
 const UNDO_MS = 60_000;
 
@@ -74,6 +77,9 @@ export async function restartInTurn(
 class RollingRestart {
   private readonly timeoutMs: number;
   private readonly signal: AbortSignal;
+  /** Some copy has said that it needs a restart. */
+  private wasNeeded = false;
+  private restartedInPlace: string | undefined;
 
   constructor(
     private readonly operation: Restart,
@@ -87,14 +93,14 @@ class RollingRestart {
   async run(): Promise<Answer> {
     const { group, copies } = this.before;
     const nodes = copies.filter(isInStep).map(({ node }) => node);
-    const pending = (): readonly string[] =>
-      this.now().copies.flatMap(({ node, restartFor }) => (restartFor === undefined ? [] : node));
     await pause(this.context.machine.clock, SETTINGS_MS);
-    const wasPending = pending().length > 0;
-    await this.round(nodes);
-    if (wasPending || pending().length > 0) {
-      await pause(this.context.machine.clock, UPKEEP_MS);
-      await this.round(pending().filter((node) => nodes.includes(node)));
+    this.wasNeeded = this.now().copies.some(needsRestart);
+    for (let due: readonly string[] = nodes, round = 1; due.length > 0; round += 1) {
+      await this.round(due);
+      const left = await this.stillDue(nodes);
+      const stuck = round === ROUNDS ? left[0] : left.find(({ node }) => node === this.restartedInPlace);
+      if (stuck !== undefined) throw new StepFailure(whyStuck(group, stuck));
+      due = left.map(({ node }) => node);
     }
     return {
       ok: true,
@@ -104,8 +110,20 @@ class RollingRestart {
 
   private async round(nodes: readonly string[]): Promise<void> {
     const { primary = "" } = this.now();
-    for (const node of nodes) if (node !== primary) await this.restart(node);
-    if (nodes.includes(primary)) await this.restartPrimary(primary);
+    const standbys = nodes.filter((node) => node !== primary);
+    for (const node of standbys) await this.restart(node);
+    if (!nodes.includes(primary)) return;
+    const isAwaited = (await this.stillDue(standbys)).length > 0;
+    const { subscribers = [], unreplicated } = this.now().copies.find(({ node }) => node === primary) ?? {};
+    const mustStay = isAwaited || subscribers.length > 0 || unreplicated !== undefined;
+    await (mustStay ? this.restartInPlace(primary) : this.restartAfterSwitchover(primary));
+  }
+
+  /** The copies on these nodes that need a restart. */
+  private async stillDue(nodes: readonly string[]): Promise<readonly Copy[]> {
+    this.wasNeeded ||= this.now().copies.some(needsRestart);
+    if (this.wasNeeded) await pause(this.context.machine.clock, UPKEEP_MS);
+    return this.now().copies.filter((copy) => needsRestart(copy) && nodes.includes(copy.node));
   }
 
   private async restart(node: string): Promise<void> {
@@ -114,9 +132,7 @@ class RollingRestart {
   }
 
   /** An operator's move is in force again afterwards, and may bring the primary back. */
-  private async restartPrimary(node: string): Promise<void> {
-    const { subscribers = [], unreplicated } = this.now().copies.find((copy) => copy.node === node) ?? {};
-    if (subscribers.length > 0 || unreplicated !== undefined) return this.restartInPlace(node);
+  private async restartAfterSwitchover(node: string): Promise<void> {
     const { group } = this.before;
     const { record } = this.context.handle.status().policy;
     const [to] = successorsOf(this.now(), record);
@@ -153,6 +169,7 @@ class RollingRestart {
     };
     const answer = checked(await context.call(node, "replicas", order, { signal, timeoutMs }), PeerAnswer);
     must(answer.ok ? answer.value : answer);
+    this.restartedInPlace = node;
     await this.recovered();
   }
 
@@ -178,6 +195,15 @@ class RollingRestart {
   private now(): Replication {
     return replicationOf(this.before.group, this.context.handle.status()) ?? this.before;
   }
+}
+
+function needsRestart({ restartFor }: Copy): boolean {
+  return restartFor !== undefined;
+}
+
+function whyStuck(group: string, { node, restartFor, trouble }: Copy): string {
+  const cause = trouble ?? "see the log of its server";
+  return `${group} was restarted on ${node}, but ${restartFor} has not taken effect: ${cause}`;
 }
 
 function must({ ok, reason }: Answer): void {
