@@ -80,7 +80,7 @@ export class ProfileWriter {
 
   trouble(): string | undefined {
     const [{ refusal } = {}, { failure }] = [this.looked, this.chore];
-    if (refusal !== undefined) return `its next start would fail: ${refusal}`;
+    if (refusal !== undefined) return `after a restart it would not run, or not replicate: ${refusal}`;
     return failure && `the standbys cannot compare themselves with it: ${failure}`;
   }
 

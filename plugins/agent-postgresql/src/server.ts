@@ -5,6 +5,7 @@ import { isAlive } from "@systole/sdk/node";
 import { processAt } from "@systole/sdk/node";
 import { accessSettings, prepareAccess } from "./access.js";
 import { confirmersIn, NOBODY, SILENCE, standbyNames, standbyRole, writeRole } from "./auto-conf.js";
+import { checkSettings } from "./checks.js";
 import type { Settings } from "./contract.js";
 import { controlData, isStandby } from "./data-directory.js";
 import { setStartedAtBoot, stopUnit, unitOf } from "./debian.js";
@@ -237,14 +238,17 @@ export class Server {
     const { here } = this;
     await Promise.all([this.prepareFiles(signal), setStartedAtBoot(here, false, signal)]);
     this.whyLimitsKept = undefined;
+    const former = await higherLimits(here, signal);
+    const names = Object.keys(former);
+    if (names.length === 0) return this.open({}, signal);
     try {
+      const { refusals } = await checkSettings(here, signal);
+      const refusal = refusals.find((text) => names.some((name) => text.startsWith(name)));
+      if (refusal !== undefined) throw new Error(refusal);
       await this.open({}, signal);
     } catch (error) {
-      const former = await higherLimits(here, signal);
-      const names = Object.keys(former).join(" and ");
-      if (names === "") throw error;
       await this.open(former, signal);
-      this.whyLimitsKept = `it has kept its former ${names}, because with less ${errorText(error)}`;
+      this.whyLimitsKept = `it has kept its former ${names.join(" and ")}, because otherwise ${errorText(error)}`;
     }
   }
 

@@ -107,6 +107,15 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await passesCheck();
   });
 
+  it("does not restart into a limit with which no standby could follow", LONG, async () => {
+    await alter("set max_wal_senders = 0");
+    expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*max_wal_senders is 0/);
+    for (const word of ["disable", "enable"]) await systole(word, "db");
+    expect(await native.sql(await native.whole(), "show max_wal_senders")).toBe("10");
+    await alter("reset max_wal_senders");
+    await passesCheck();
+  });
+
   it.each(["", "unlogged"])("restarts only the primary, with a table that is %j", LONG, async (kind) => {
     await native.sql(primary(), `create ${kind} table staged as select 42`);
     if (kind !== "")

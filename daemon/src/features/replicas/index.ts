@@ -6,7 +6,10 @@ export const replicas: Feature = {
   name: "replicas",
   commands,
   examples: { "recopy db bravo": "replace the data of a standby with the primary's" },
-  calls: { replicas: async () => (await import("./replica-service.js")).replicaService },
+  calls: {
+    replicas: async () => (await import("./replica-service.js")).replicaService,
+    "replica-test": async () => (await import("./test-service.js")).testService,
+  },
   async wraps(operation, context, proceed) {
     const mayRoll =
       operation.command === "restart" &&

@@ -26,6 +26,7 @@ import {
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
 import { hasOpenJob, whyLocked } from "../jobs/index.js";
 import type { Order } from "./replica-service.js";
+import { TestAnswer } from "./test-service.js";
 
 type Restart = Extract<RoutedOperation, { readonly command: "restart" }>;
 
@@ -36,7 +37,7 @@ const CALM_MS = 500;
 const UPKEEP_MS = 6000;
 /** The standbys get a setting that was just made within this time. */
 const SETTINGS_MS = 3000;
-/** A copy that has failed for so long will not start without an operator. */
+/** A copy that has failed, or lacks something, for so long will not recover without an operator. */
 const FAILED_MS = 15_000;
 /** One more than a lowered limit needs, because the first may begin before the copies know of it. */
 const ROUNDS = 3;
@@ -53,8 +54,14 @@ export async function restartInTurn(
   const before = replicationOf(operation.name, context.handle.status());
   const running = before?.copies.filter(({ state }) => state !== "stopped" && state !== "unknown") ?? [];
   if (before?.primary === undefined || running.length < 2) return proceed();
-  const { group } = before;
+  const { group, resource, primary } = before;
   return inSteps(async (begin) => {
+    // The standbys take no settings that the primary refuses, so their restart would prove nothing.
+    const tested = checked(await context.call(primary, "replica-test", resource), TestAnswer);
+    if (tested.ok && tested.value.reason !== undefined)
+      throw new StepFailure(
+        `correct the configuration of ${group} on ${primary} first: ${tested.value.reason}`,
+      );
     const { directories } = context;
     const busy = hasOpenJob(context.machine.files, directories.state)
       ? await whyLocked(context.machine, directories.run, { mends: true })
@@ -99,7 +106,7 @@ class RollingRestart {
       await this.round(due);
       const left = await this.stillDue(nodes);
       const stuck = round === ROUNDS ? left[0] : left.find(({ node }) => node === this.restartedInPlace);
-      if (stuck !== undefined) throw new StepFailure(whyStuck(group, stuck));
+      if (stuck !== undefined) return { ok: false, reason: whyStuck(group, stuck) };
       due = left.map(({ node }) => node);
     }
     return {
@@ -182,7 +189,10 @@ class RollingRestart {
       const status = this.context.handle.status();
       const problem =
         shortfallOf([this.before], status) ?? (status.policy.stable ? undefined : status.policy.why);
-      if (this.now().copies.some(({ state }) => state === "failed")) failedMs += LOOK_EVERY_MS;
+      const { copies } = this.now();
+      const isLacking = copies.every(isInStep) && copies.some(({ lacks }) => lacks !== undefined);
+      if (copies.some(({ state }) => state === "failed") || (isLacking && problem !== undefined))
+        failedMs += LOOK_EVERY_MS;
       if (this.signal.aborted || failedMs > FAILED_MS) throw new StepFailure(problem ?? "its time is over");
       calmMs = problem === undefined ? calmMs + LOOK_EVERY_MS : 0;
     }
@@ -202,8 +212,8 @@ function needsRestart({ restartFor }: Copy): boolean {
 }
 
 function whyStuck(group: string, { node, restartFor, trouble }: Copy): string {
-  const cause = trouble ?? "see the log of its server";
-  return `${group} was restarted on ${node}, but ${restartFor} has not taken effect: ${cause}`;
+  const cause = trouble === undefined ? "" : `: ${trouble}`;
+  return `${group} was restarted on ${node}, but ${restartFor} has not taken effect${cause}; correct the setting`;
 }
 
 function must({ ok, reason }: Answer): void {
