@@ -180,9 +180,11 @@ describeInLab("operating PostgreSQL on one node, and on two without a witness", 
   useCluster({ nodes: TWO, members: ["alpha"] });
 
   it("simply restarts the only copy, also for a lower limit", LONG, async () => {
+    const [before] = native.serverOf(primary());
     await alter("set max_connections = 30");
     await systole("restart", "db");
     await passesCheck();
+    expect(native.serverOf(primary())[0]).not.toBe(before);
     expect(await native.sql(primary(), "show max_connections")).toBe("30");
   });
 
