@@ -124,7 +124,8 @@ describeInLab("a service that fails", () => {
       timeoutMs: PATIENCE_MS,
       everyMs: 50,
     });
-    if (activeNode(lab) !== "master") await lab.systole("master", "takeover");
+    // A group that an obstacle has kept away is already on its way, so there may be no holder just now.
+    await lab.systole("master", "takeover");
     await settledOn(lab, "master");
   });
 
