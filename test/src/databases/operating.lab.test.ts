@@ -107,6 +107,25 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await passesCheck();
   });
 
+  // The standbys pause their replay for some seconds, and PostgreSQL does not promote one that has paused for this.
+  it("fails over just after a node with a higher limit has become the primary", LONG, async () => {
+    const higher = native.lab.node(standby());
+    await native.sql(higher, "alter system set max_locks_per_transaction = 128");
+    await systole("restart", "db", "--node", higher.name);
+    await native.whole();
+    await systole("move", "db", higher.name);
+    await native.writesAgain();
+    await native.lab.power.switchOff(higher.name);
+    await native.writesAgain();
+    expect(await native.sql(primary(), "show max_locks_per_transaction")).toBe("128");
+    await native.lab.power.switchOn(higher.name);
+    await native.until("its return", async () => (await native.whole()) === higher);
+    await systole("clear", "db");
+    await alter("reset max_locks_per_transaction");
+    await systole("restart", "db");
+    await passesCheck();
+  });
+
   it("does not restart into a limit with which no standby could follow", LONG, async () => {
     await alter("set max_wal_senders = 0");
     expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*max_wal_senders is 0/);
