@@ -1,4 +1,5 @@
-// Problems that the random rounds cannot make: a frozen disk and an expired certificate. And that every way to ask shows the same list.
+// Problems that the random rounds cannot make: a frozen disk, an expired certificate, and a mistake that only a start finds.
+// And that every way to ask shows the same list.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
@@ -19,7 +20,7 @@ const TELL = '#!/bin/sh\necho "$CRM_alert_attribute_name $CRM_alert_attribute_va
 const FREEZE =
   'exec 3<"$0"; fsfreeze --freeze /dev/fd/3 && echo frozen; read -r _; fsfreeze --unfreeze /dev/fd/3';
 
-async function started(prepare: string, directives = "") {
+async function started(prepare: string, directives = "", apply = YAML) {
   const files = [
     { path: "/etc/ha.d/tell", text: TELL, mode: 0o755 },
     { path: "/etc/nginx/nginx.conf", text: nginxConf(directives) },
@@ -27,7 +28,7 @@ async function started(prepare: string, directives = "") {
   const lab = await Lab.withFiles({ nodes: TWO, files });
   onTestFinished(() => lab.close());
   for (const node of lab.nodes) await node.shell(prepare);
-  await formCluster(lab, { apply: YAML });
+  await formCluster(lab, { apply });
   await lab.settled("web alpha");
   const problems = async () => (await lab.status("alpha", { peers: true }))?.alerts?.map(({ text }) => text);
   return { lab, problems };
@@ -64,6 +65,20 @@ describeInLab("the list of problems", () => {
     await expect.poll(problems, SOON).toEqual([]);
     await expect.poll(() => bravo.read("/var/log/told"), SOON).toContain("problem.gone");
     expect(alpha.read("/var/log/told")).not.toContain("certificate");
+  }, 240_000);
+
+  it("keeps the refused start of a later service after the repair, and that node still takes over", async () => {
+    const apply = `groups: { web: { resources: [${WEB}/24/eth0, "ocf:heartbeat:Dummy", nginx] } }`;
+    const { lab, problems } = await started("true", "", apply);
+    await lab.node("bravo").shell("echo oops >> /etc/nginx/nginx.conf");
+    expect((await lab.run("alpha", "move", "web", "bravo")).code).not.toBe(0);
+    await lab.systole("alpha", "clear", "web");
+    await lab.node("bravo").shell("sed -i /^oops/d /etc/nginx/nginx.conf");
+    await lab.settled("web alpha");
+    await expect.poll(problems, SOON).toEqual([expect.stringContaining("web has failed too often on bravo")]);
+
+    await lab.inject({ kind: "power-off", node: "alpha" });
+    await lab.settled("web bravo", ["bravo"]);
   }, 240_000);
 
   it.skipIf(labAbility().kind !== "root")(

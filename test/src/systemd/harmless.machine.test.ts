@@ -46,6 +46,8 @@ async function play(cluster: HarmlessCluster, dice: Dice): Promise<readonly stri
         pause(dice.number(4000)).then(() => DISTURBANCES[chosen[at] ?? ""]?.cause(scene)),
       ),
     );
+    for (const [at, scene] of scenes.entries())
+      await DISTURBANCES[chosen[at] ?? ""]?.afterwards?.(scene, since);
     const answers = await Promise.all(nodes.map((node) => node.run(SETTLE)));
     unsettled = answers.flatMap(({ code, stdout }) => (code === 0 ? [] : stdout.slice(-2000)));
   });

@@ -28,6 +28,8 @@ export interface Disturbance {
     | "file"
   )[];
   readonly cause: (scene: Scene) => Promise<unknown>;
+  /** What the manual leaves to the operator, when all disturbances of the round that began at `since` have ended. */
+  readonly afterwards?: (scene: Scene, since: string) => Promise<unknown>;
 }
 
 /** Lengths of pauses and network cuts that the preset `vm` tolerates. Longer ones cost requests; docs/systole-yaml.md has the limits. */
@@ -122,6 +124,12 @@ export const DISTURBANCES: Readonly<Record<string, Disturbance>> = {
     touches: ["nginx"],
     cause: ({ run, node, dice }) =>
       run(node, mistaken("/etc/nginx/nginx.conf", `systemctl reload nginx || sleep ${dice.one([1, 15])}`)),
+    // nginx starts after other services, so only a start finds the mistake on a spare node, and only a cleanup ends that failure.
+    afterwards: ({ run, node }, since) =>
+      run(
+        node,
+        `! systole events --since ${since} | grep -q 'cannot start nginx: .*nginx.conf test failed' || systole cleanup nginx --node ${node.name}`,
+      ),
   },
   "a mistake in systole.yaml": {
     touches: ["file"],
