@@ -1,4 +1,4 @@
-// Problems that the random rounds cannot make: a frozen disk, an expired certificate, and a mistake that only a start finds.
+// Problems that the random rounds cannot make: a frozen disk and an expired certificate. How long a mistake counts that only a start finds.
 // And that every way to ask shows the same list.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,8 +10,12 @@ import { Lab } from "../lab-kit/lab.js";
 import { TWO, WEB } from "../lab-kit/machine-files.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
 import { labAbility } from "../lab-kit/requirements.js";
+import { pause } from "../lab-kit/wait.js";
 
 const SOON = { timeout: 60_000, interval: 500 };
+/** An obstacle ends at most 12 s after its cause. */
+const OBSTACLE_OVER_MS = 15_000;
+const FAILED_ON_BRAVO = [expect.stringContaining("web has failed too often on bravo")];
 const YAML = `groups: { web: { resources: [${WEB}/24/eth0, nginx], prefer: [alpha], failback: auto } }
 alerts: [{ program: /etc/ha.d/tell, on: [problem] }]
 `;
@@ -41,6 +45,20 @@ const certificate = (days: number): string => `cd /etc/nginx
   openssl ca -batch -config ca.cnf -selfsign -keyfile key.pem -in request -out cert.pem \\
     -startdate 20200101000000Z -enddate $(date -u -d "${days} days" +%Y%m%d%H%M%SZ)`;
 
+/** nginx starts after another service, so bravo learns of the mistake in its nginx.conf only from a move. */
+async function repairedAfterRefusal(failureTimeout: string) {
+  const apply = `defaults: { failure-timeout: ${failureTimeout} }
+groups: { web: { resources: [${WEB}/24/eth0, "ocf:heartbeat:Dummy", nginx] } }`;
+  const { lab, problems } = await started("true", "", apply);
+  await lab.node("bravo").shell("echo oops >> /etc/nginx/nginx.conf");
+  expect((await lab.run("alpha", "move", "web", "bravo")).code).not.toBe(0);
+  await lab.systole("alpha", "clear", "web");
+  await lab.node("bravo").shell("sed -i /^oops/d /etc/nginx/nginx.conf");
+  await lab.settled("web alpha");
+  await expect.poll(problems, SOON).toEqual(FAILED_ON_BRAVO);
+  return { lab, problems };
+}
+
 describeInLab("the list of problems", () => {
   it("is the same in the status, /health, the metrics, alerts and doctor", async () => {
     const tls = "listen 443 ssl; ssl_certificate cert.pem; ssl_certificate_key key.pem;";
@@ -68,17 +86,17 @@ describeInLab("the list of problems", () => {
   }, 240_000);
 
   it("keeps the refused start of a later service after the repair, and that node still takes over", async () => {
-    const apply = `groups: { web: { resources: [${WEB}/24/eth0, "ocf:heartbeat:Dummy", nginx] } }`;
-    const { lab, problems } = await started("true", "", apply);
-    await lab.node("bravo").shell("echo oops >> /etc/nginx/nginx.conf");
-    expect((await lab.run("alpha", "move", "web", "bravo")).code).not.toBe(0);
-    await lab.systole("alpha", "clear", "web");
-    await lab.node("bravo").shell("sed -i /^oops/d /etc/nginx/nginx.conf");
-    await lab.settled("web alpha");
-    await expect.poll(problems, SOON).toEqual([expect.stringContaining("web has failed too often on bravo")]);
+    const { lab, problems } = await repairedAfterRefusal("10m");
+    await pause(OBSTACLE_OVER_MS);
+    expect(await problems()).toEqual(FAILED_ON_BRAVO);
 
     await lab.inject({ kind: "power-off", node: "alpha" });
     await lab.settled("web bravo", ["bravo"]);
+  }, 240_000);
+
+  it("loses the refused start of a later service after its failure-timeout", async () => {
+    const { problems } = await repairedAfterRefusal("40s");
+    await expect.poll(problems, SOON).toEqual([]);
   }, 240_000);
 
   it.skipIf(labAbility().kind !== "root")(
