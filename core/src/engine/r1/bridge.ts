@@ -124,7 +124,9 @@ export class R1Bridge implements Protocol {
         const runner = this.init.groups.find(key)?.runner;
         const local = runner?.resources() ?? [];
         const here = owner === undefined || owner === this.init.policy.self;
-        const shown = here ? (runner?.state() ?? state) : "started";
+        const own = runner?.state() ?? state;
+        // After a failed start the runner has stopped the group, which waits for its next attempt.
+        const shown = !here ? "started" : state === "failed" && own === "stopped" ? state : own;
         const isLeft = phase === "shutdown" && owner === undefined;
         return {
           key,

@@ -8,6 +8,7 @@ const LIVES = [
   { kind: "init", seeds: [2], found: [489, 621] },
   { kind: "agreement", seeds: [1], found: [] },
   { kind: "forecast", seeds: [43, 46], found: [] },
+  { kind: "mixed", seeds: [], found: [1198356806] },
   { kind: "placed", seeds: [1], found: [] },
   { kind: undefined, seeds: [1, 2], found: [] },
 ] as const;
