@@ -149,6 +149,46 @@ describe("three nodes", () => {
     },
   );
 
+  describe.each([
+    ["has left", (name: string) => cluster.stop(name)],
+    ["was fenced", (name: string) => cluster.kill(name, true)],
+  ])("of which one %s, and is back but heard by only one peer", (_why, end) => {
+    /** Returns the number of fences that were needed before. */
+    function comeBack(name: string, unheardBy: string): number {
+      end(name);
+      cluster.run(10_000);
+      const needed = named("fence.needed").length;
+      cluster.cuts.add(`${name}>${unheardBy}`);
+      cluster.start(name);
+      return needed;
+    }
+
+    it.each([
+      ["cluster2", "master"],
+      ["cluster2", "cluster1"],
+      ["master", "cluster1"],
+      ["master", "cluster2"],
+    ])("%s is not fenced because %s misses its first frames", (name, unheardBy) => {
+      const needed = comeBack(name, unheardBy);
+      runAlone(DEAD_MS / 2);
+      cluster.heal();
+      runAlone(10_000);
+      expect(alive()).toHaveLength(3);
+      expect(named("fence.needed")).toHaveLength(needed);
+      expect(cluster.holders()).toEqual(["master"]);
+    });
+
+    it("it is fenced when that peer loses it too, and no group runs twice", () => {
+      comeBack("master", "cluster1");
+      runAlone(5 * DEAD_MS);
+      expect(alive()).toHaveLength(3);
+      cluster.cuts.add("master>cluster2");
+      runAlone(10_000);
+      expect(alive()).toEqual(["cluster1", "cluster2"]);
+      expect(cluster.holders()).toHaveLength(1);
+    });
+  });
+
   it("that leave one after the other: the last one serves without waiting", () => {
     cluster.stop("master");
     cluster.until(() => cluster.holders()[0] === "cluster1", 5000, "handed over");

@@ -315,7 +315,7 @@ export class Ownership implements Protocol {
   /** Everything that this node knows, as input for decisions. */
   world(nodes: readonly NodeView[], nowMs: number): World {
     return worldOf(this.init.policy, nodes, {
-      peers: this.reports.peers(nodes, nowMs),
+      peers: this.reports.peers(nodes, this.accusations.heardAgain(), nowMs),
       mustBeFenced: this.unsettled(nodes),
       rivals: this.init.fencing.rivals(),
       unreadable: this.awaited(nowMs),

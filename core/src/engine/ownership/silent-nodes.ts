@@ -39,9 +39,14 @@ export class SilentNodes {
     for (const node of this.secondHand.hear(before, report, nodes)) this.fences.returnedElsewhere(node);
   }
 
+  /** Nodes that are dead here, and that a peer has started to hear again. */
+  heardAgain(): ReadonlySet<string> {
+    return this.secondHand.returned;
+  }
+
   /** Nodes that only other nodes heard are treated as dead once those no longer hear them. `world` is computed only when there is such a node. */
   addUnheard(world: () => World, nodes: readonly NodeView[], isDeleted: (node: string) => boolean): void {
-    if (this.secondHand.isEmpty()) return;
+    if (this.heardAgain().size === 0) return;
     // A peer that has deleted a node no longer reports it as unheard, which looks as if it heard it again.
     for (const node of this.secondHand.lost(world())) if (!isDeleted(node)) this.died(node, nodes);
   }

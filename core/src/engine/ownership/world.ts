@@ -14,7 +14,7 @@ export interface Peer {
   readonly state: NodeView["state"];
   /** It only votes. */
   readonly isArbiter?: boolean;
-  /** It left the cluster and said goodbye. */
+  /** It left the cluster and said goodbye, and no peer has heard it since. */
   readonly stopped?: boolean;
   /** Its last report. Undefined until it was heard since it last started. */
   readonly report: NodeReport | undefined;
@@ -268,7 +268,8 @@ export class PeerReports {
     return next;
   }
 
-  peers(nodes: readonly NodeView[], nowMs: number): readonly Peer[] {
+  /** `heardAgain`: nodes that are dead here, and that a peer has started to hear again. */
+  peers(nodes: readonly NodeView[], heardAgain: ReadonlySet<string>, nowMs: number): readonly Peer[] {
     return peersIn(nodes).map((node) => {
       const { name, state } = node;
       const aloneSinceMs = this.aloneSinceMs.get(name);
@@ -279,7 +280,7 @@ export class PeerReports {
         name,
         state,
         ...(node.kind === "arbiter" && { isArbiter: true }),
-        stopped: hasLeft(node),
+        stopped: hasLeft(node) && !heardAgain.has(name),
         report: this.last.get(name),
         ...(aloneSinceMs !== undefined && { aloneSinceMs }),
         ...(deafFromMs !== undefined && { deafFromMs }),
@@ -362,7 +363,7 @@ function hearsOthers(peer: Peer): boolean {
 
 export class SecondHand {
   /** Nodes that are dead here and that a peer has started to hear again. */
-  private readonly returned = new Set<string>();
+  readonly returned = new Set<string>();
 
   /** Returns the nodes that are dead here, and that the peer hears again since its previous report. */
   hear(before: NodeReport | undefined, report: NodeReport, nodes: readonly NodeView[]): readonly string[] {
@@ -370,10 +371,6 @@ export class SecondHand {
     const dead = again.filter((name) => nodes.some((node) => node.name === name && node.state === "dead"));
     for (const name of dead) this.returned.add(name);
     return dead;
-  }
-
-  isEmpty(): boolean {
-    return this.returned.size === 0;
   }
 
   /** Returns, once each, the nodes that no peer hears any more. */
