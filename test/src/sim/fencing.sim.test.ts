@@ -178,7 +178,7 @@ describe("three nodes", () => {
       expect(cluster.holders()).toEqual(["master"]);
     });
 
-    it("it is fenced when that peer loses it too, and no group runs twice", () => {
+    it("is fenced when that peer loses it too, and no group runs twice", () => {
       comeBack("master", "cluster1");
       runAlone(5 * DEAD_MS);
       expect(alive()).toHaveLength(3);
