@@ -36,6 +36,8 @@ export class Observer {
   last: ServerState | undefined;
   /** The last postmaster that the agent has seen as its own. */
   postmaster: Postmaster | undefined;
+  /** The server that was launched last has been seen open. It may end before it is seen at all. */
+  wasOpen = false;
   /** Found out by the upkeep. */
   pendingSettings: readonly string[] = [];
   private idle: { readonly position: number; readonly sinceMs: number } | undefined;
@@ -63,7 +65,7 @@ export class Observer {
     ]);
     const ofData = found && { ...found, isPrimary: !hasSignal };
     if (postmaster?.isOwn === true) {
-      this.postmaster = postmaster;
+      [this.postmaster, this.wasOpen] = [postmaster, postmaster.isOpen];
       const { pid, port } = postmaster;
       return {
         ...ofData,
@@ -79,7 +81,7 @@ export class Observer {
       ...(found && { isUsed: await this.isUsed(found.identity + found.copyId, signal) }),
     };
     return postmaster === undefined
-      ? { ...rest, server: "stopped", reason: await lastComplaint(here, this.postmaster?.isOpen) }
+      ? { ...rest, server: "stopped", reason: await lastComplaint(here, this.wasOpen) }
       : { ...rest, server: "unmanaged", pid: postmaster.pid };
   }
 

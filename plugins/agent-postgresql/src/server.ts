@@ -106,7 +106,7 @@ export class Server {
     await here.account.remove(join(here.paths.data, "recovery.signal"));
     await this.setSource(source, signal);
     this.whyLimitsKept = undefined;
-    await launch(here, await higherLimits(here, signal), this.resource, signal);
+    await this.launch(await higherLimits(here, signal), signal);
     this.waitsIn = (await findPostmaster(here))?.pid;
   }
 
@@ -252,9 +252,14 @@ export class Server {
     }
   }
 
+  private launch(raised: Settings, signal: AbortSignal): Promise<void> {
+    this.observer.wasOpen = false;
+    return launch(this.here, raised, this.resource, signal);
+  }
+
   private async open(raised: Settings, signal: AbortSignal): Promise<void> {
     const { here } = this;
-    await launch(here, raised, this.resource, signal);
+    await this.launch(raised, signal);
     await here.until(async () => (await findPostmaster(here))?.isOpen !== false, signal);
     if ((await findPostmaster(here)) === undefined)
       throw new Error(`PostgreSQL does not start: ${await lastComplaint(here)}`);
