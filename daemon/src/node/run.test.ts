@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import { mkdirSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterModel } from "@systole/core";
-import { SystoleError } from "@systole/core/ports";
+import { ClusterAccess, Pulse, SystoleError } from "@systole/core/ports";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { status } from "../features/status/status.js";
 import { machine } from "../testkit/real-machine.js";
@@ -37,6 +37,8 @@ beforeEach(() => {
     ),
   });
   const stop = vi.fn<ClusterHandle["stop"]>(async () => end({ exitCode: 0, reason: "stopped" }));
+  const access = { watch: () => () => undefined, send: () => undefined };
+  const services = { [ClusterAccess.id]: access, [Pulse.id]: { onPulse: () => undefined } };
   cluster = stub({
     status: sampleStatus,
     look: async () => undefined,
@@ -44,7 +46,8 @@ beforeEach(() => {
     reviews: new Set(),
     beforeMoves: new Set(),
     spans: stub<ClusterHandle["spans"]>({ restore: () => undefined, end: () => undefined }),
-    access: { watch: () => () => undefined, send: () => undefined },
+    access,
+    composed: stub<NonNullable<ClusterHandle["composed"]>>({ get: ({ id }) => services[id] as never }),
     onRecord: () => undefined,
     onExpelled: () => undefined,
     request: () => stop().then(() => ({ ok: true, reason: "done" })),
@@ -102,6 +105,7 @@ describe("systole run", () => {
     expect(logText()).toMatch(
       /info daemon\.starting .*\n.*info daemon\.signal signal=SIGTERM\n.*info daemon\.stopped/,
     );
+    expect(logText()).not.toContain(" error ");
   });
 
   it("reports a stop without a result as unknown, because the groups may still run", async () => {
