@@ -14,6 +14,7 @@ import { controlData } from "./data-directory.js";
 import { provideSocketDirectory } from "./debian.js";
 import { environmentOf } from "./environment.js";
 import type { Installation } from "./installation.js";
+import { whyNotListening } from "./port.js";
 import { lastComplaint } from "./server-log.js";
 import { serverFile } from "./settings.js";
 
@@ -32,6 +33,8 @@ export interface Postmaster extends RunningProcess {
   readonly isOwn: boolean;
   readonly port: number;
   readonly socketDirectory: string;
+  /** It has made all sockets that it will have. */
+  readonly hasSockets: boolean;
   /** It accepts connections. */
   readonly isOpen: boolean;
 }
@@ -48,11 +51,12 @@ export async function findPostmaster(here: Installation): Promise<Postmaster | u
     isOwn,
     port: Number(port),
     socketDirectory: resolve(paths.data, socketDirectory),
+    hasSockets: status.trim() !== "",
     isOpen: status.trim() === "ready",
   };
 }
 
-/** Resolves when the postmaster has taken the data directory. It opens later. `raised`: limits that override the configured ones. */
+/** Resolves when the postmaster has taken the data directory and its port. It opens later. `raised`: limits that override the configured ones. */
 export async function launch(
   here: Installation,
   raised: Settings,
@@ -83,7 +87,17 @@ export async function launch(
   const input = `${await environmentOf(here)}export PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj\n`;
   const pid = Number(await here.account.run(server, signal, { input, scope, isProtected: true }));
   const hasEnded = (): boolean => processAt(pid, () => true) === undefined;
-  await here.until(async () => (await findPostmaster(here))?.pid === pid || hasEnded(), signal);
+  let found: Postmaster | undefined;
+  await here.until(async () => {
+    found = await findPostmaster(here);
+    return (found?.pid === pid && found.hasSockets) || hasEnded();
+  }, signal);
+  const problem = found && (await whyNotListening(pid, found.port));
+  // A server that fails for another reason closes its sockets before it ends.
+  if (problem !== undefined && !(await here.until(hasEnded, signal, IMMEDIATE_MS))) {
+    await shutDown(here, false, signal);
+    throw new Error(`PostgreSQL does not start: ${problem}`);
+  }
   if (hasEnded()) throw new Error(`PostgreSQL does not start: ${await lastComplaint(here)}`);
 }
 

@@ -14,7 +14,10 @@ const POSTGRES = `#!/bin/bash
 cd "$2"; echo "LOG:  starting PostgreSQL 15"
 [ -e broken ] && { echo "FATAL:  no huge pages"; exit 1; }
 echo 'FATAL:  database "typo" does not exist'
-exec -a postgres bash -c 'printf "$$\\n\\n\\n5432\\n.\\n\\n\\nready\\n" >postmaster.pid; mkfifo idle; read -t 30 <>idle' "$@"`;
+exec -a postgres ${process.execPath} -e '
+  const server = net.createServer().listen(0, "0.0.0.0", () =>
+    fs.writeFileSync("postmaster.pid", [process.pid, "", "", server.address().port, ".", "", "", "ready"].join("\\n")));
+  setTimeout(process.exit, 30000)' -- "$@"`;
 
 it("names the cause of a failed start, although the server before it was open", async () => {
   const root = fs.realpathSync(fs.mkdtempSync(`${tmpdir()}/systole-server-`));
