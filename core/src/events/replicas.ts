@@ -1,10 +1,11 @@
 // Events about the copies of a replicated service. The node of the copy reports them.
 import { defineEvent as event } from "../ports/events.js";
-import { REASON } from "./parts.js";
+import { REASON, SOON } from "./parts.js";
 
 const COPY = { resource: "text" } as const;
 const REPLACED = { ...COPY, from: "text", "tookMs?": "number" } as const;
 const SAME_COPY = { same: { resource: "resource" } } as const;
+const IN_A_RESTART = { "resource.stopped": { ...SOON, ...SAME_COPY } } as const;
 
 export const REPLICA_EVENTS = {
   "replica.ended": event(
@@ -13,12 +14,14 @@ export const REPLICA_EVENTS = {
     "has found that the server of {resource} has ended: {reason}",
     {
       meaning: "It is started again as a standby. If it was the primary, another copy is promoted.",
+      causes: IN_A_RESTART,
     },
   ),
   "replica.step-failed": event(
     "warn",
     { ...COPY, step: "text", ...REASON },
     "could not {step} {resource}, and tries again: {reason}",
+    { causes: IN_A_RESTART },
   ),
   "replica.elected": event(
     "info",

@@ -229,6 +229,7 @@ export class ReplicaKeeper {
 
   private done(step: ReplicaStep, facts: KnownFacts, isPossible: boolean): void {
     this.replica.done(step, facts, isPossible);
+    if (step.kind === "stop") this.lastFailure = undefined;
     const event = eventOfStep(this.target.spec.name, step, facts, this.init.clock.nowMs());
     if (isPossible && event !== undefined) this.init.event(event);
   }
