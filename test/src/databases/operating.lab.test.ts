@@ -1,10 +1,11 @@
 // What operators do with a running PostgreSQL, while a client writes. Only a promotion by force may lose an acknowledged row.
-import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { findingsOf, resultOf } from "../lab-kit/cluster-commands.js";
+import { sendSignal } from "../lab-kit/host.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { editConfiguration, joinCluster } from "../lab-kit/init-and-join.js";
 import { THREE, TWO } from "../lab-kit/machine-files.js";
-import { monotonicMs } from "../lab-kit/wait.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { ADDRESS, type Machine, sh } from "./database.js";
 import { DISK, NativeLab, type NativeOptions } from "./native-lab.js";
 
@@ -151,6 +152,41 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     );
     await passesCheck();
   });
+
+  it("does not stop the primary for a restart with files that it refuses", LONG, async () => {
+    const [first, file] = [primary(), "/etc/postgresql/15/main/postgresql.conf"];
+    const [pid] = native.serverOf(first);
+    await sh(first, `echo shared_bufers = 1MB >> ${file}`);
+    expect((await result("restart", "db", "--node", first.name)).reason).toMatch(
+      /^nothing was changed.*shared_bufers/,
+    );
+    expect(native.serverOf(first)[0]).toBe(pid);
+    await sh(first, `sed -i /shared_bufers/d ${file}`);
+    await passesCheck();
+  });
+
+  // PostgreSQL itself would go on with the other family.
+  it.each(["0.0.0.0", "127.0.0.1", "::1"])(
+    "fails a standby whose port is taken on %s",
+    LONG,
+    async (host) => {
+      const machine = native.lab.node(standby());
+      const listen = `const server = net.createServer().on("error", () => setTimeout(listen, 5));
+      const listen = () => server.listen(5432, "${host}"); listen()`;
+      const rival = machine.host.spawn([process.execPath, "-e", listen], ["ignore", "ignore", "ignore"]);
+      const endRival = () => void sendSignal(-Number(rival.pid), "SIGKILL");
+      onTestFinished(endRival);
+      await pause(1000);
+      const { code, stderr } = await native.lab.run("alpha", "restart", "db", "--node", machine.name);
+      expect([code, stderr]).toEqual([1, expect.stringContaining(`listens on port 5432 of ${host};`)]);
+      const { copies = [] } = (await native.view("alpha")) ?? {};
+      expect(copies.find(({ node }) => node === machine.name)).toMatchObject({ mayLead: false });
+      expect(await systole("explain", "db")).toContain("listens on port 5432");
+      endRival();
+      await native.whole();
+      await passesCheck();
+    },
+  );
 
   it("updates the primary last", LONG, async () => {
     const { name } = primary();

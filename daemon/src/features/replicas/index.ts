@@ -11,12 +11,8 @@ export const replicas: Feature = {
     "replica-test": async () => (await import("./test-service.js")).testService,
   },
   async wraps(operation, context, proceed) {
-    const mayRoll =
-      operation.command === "restart" &&
-      operation.node === undefined &&
-      context.handle.status().replication !== undefined;
-    return mayRoll
-      ? (await import("./rolling-restart.js")).restartInTurn(operation, context, proceed)
+    return operation.command === "restart" && context.handle.status().replication !== undefined
+      ? (await import("./rolling-restart.js")).restartCopies(operation, context, proceed)
       : proceed();
   },
 };

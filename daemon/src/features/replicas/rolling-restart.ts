@@ -5,7 +5,7 @@
 //    is if the standbys still need a restart: they can lower some limits only after their primary has.
 // 3. This is repeated for the copies that still need a restart.
 //
-// Invariant: a step begins only when all copies follow, and a failover is as safe as at the beginning.
+// Invariant: a step begins only when all copies follow, and a failover is as safe as at the beginning. With `--node`, only that copy is restarted.
 import { type OperatorRequest, type RecordChange } from "@systole/core/ports";
 import { timeLimit, pause } from "../../kit/time.js";
 import { newAuthor } from "../../node/control/author.js";
@@ -44,24 +44,37 @@ const ROUNDS = 3;
 /** For undoing the moves, also after the operator's time is over. */
 const UNDO_MS = 60_000;
 
+const NOT_BACK: ReadonlySet<Copy["state"]> = new Set([
+  "unknown",
+  "stopping",
+  "stopped",
+  "recovering",
+  "failed",
+]);
+
 const underWay = oncePerDaemon(() => new Set<string>());
 
-export async function restartInTurn(
+export async function restartCopies(
   operation: Restart,
   context: DaemonContext,
   proceed: () => Promise<Answer>,
 ): Promise<Answer> {
   const before = replicationOf(operation.name, context.handle.status());
   const running = before?.copies.filter(({ state }) => state !== "stopped" && state !== "unknown") ?? [];
-  if (before?.primary === undefined || running.length < 2) return proceed();
-  const { group, resource, primary } = before;
+  if (before === undefined) return proceed();
+  const { group, primary } = before;
+  const node = operation.node?.toLowerCase() ?? (running.length === 1 ? running[0]?.node : undefined);
+  if (node !== undefined)
+    return inSteps(async () => {
+      const signal = timeLimit(context.machine.clock, operation.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+      if (node === primary) await testPrimary(node, before, context);
+      const answer = await proceed();
+      return answer.ok ? ((await whyNotBack(node, group, context, signal)) ?? answer) : answer;
+    });
+  if (primary === undefined || running.length === 0) return proceed();
   return inSteps(async (begin) => {
     // The standbys take no settings that the primary refuses, so their restart would prove nothing.
-    const tested = checked(await context.call(primary, "replica-test", resource), TestAnswer);
-    if (tested.ok && tested.value.reason !== undefined)
-      throw new StepFailure(
-        `correct the configuration of ${group} on ${primary} first: ${tested.value.reason}`,
-      );
+    await testPrimary(primary, before, context);
     const { directories } = context;
     const busy = hasOpenJob(context.machine.files, directories.state)
       ? await whyLocked(context.machine, directories.run, { mends: true })
@@ -79,6 +92,34 @@ export async function restartInTurn(
       .run()
       .finally(() => underWay(context).delete(group));
   });
+}
+
+async function testPrimary(
+  node: string,
+  { group, resource }: Replication,
+  context: DaemonContext,
+): Promise<void> {
+  const tested = checked(await context.call(node, "replica-test", resource), TestAnswer);
+  if (tested.ok && tested.value.reason !== undefined)
+    throw new StepFailure(`correct the configuration of ${group} on ${node} first: ${tested.value.reason}`);
+}
+
+/** A copy counts as started whatever its server does, so the answer to its restart does not tell whether that runs. */
+async function whyNotBack(
+  node: string,
+  group: string,
+  { machine: { clock }, handle }: DaemonContext,
+  signal: AbortSignal,
+): Promise<Answer | undefined> {
+  for (let calmMs = 0, failedMs = 0; calmMs < CALM_MS; await pause(clock, LOOK_EVERY_MS)) {
+    const copy = replicationOf(group, handle.status())?.copies.find((one) => one.node === node);
+    if (copy === undefined) return undefined;
+    calmMs = NOT_BACK.has(copy.state) ? 0 : calmMs + LOOK_EVERY_MS;
+    if (copy.state === "failed") failedMs += LOOK_EVERY_MS;
+    if (calmMs === 0 && (signal.aborted || failedMs > FAILED_MS))
+      return { ok: false, reason: copyText(group, copy), mayStillHappen: copy.state !== "failed" };
+  }
+  return undefined;
 }
 
 class RollingRestart {
