@@ -30,6 +30,12 @@ import { TestAnswer } from "./test-service.js";
 
 type Restart = Extract<RoutedOperation, { readonly command: "restart" }>;
 
+/** Why a restart is not over. `isFailure`: it will probably not go away by itself. */
+interface Problem {
+  readonly reason: string;
+  readonly isFailure: boolean;
+}
+
 const LOOK_EVERY_MS = 100;
 /** Reports of a copy that has just been restarted may still be on their way. */
 const CALM_MS = 500;
@@ -69,7 +75,9 @@ export async function restartCopies(
       const signal = timeLimit(context.machine.clock, operation.timeoutMs ?? DEFAULT_TIMEOUT_MS);
       if (node === primary) await testPrimary(node, before, context);
       const answer = await proceed();
-      return answer.ok ? ((await whyNotBack(node, group, context, signal)) ?? answer) : answer;
+      if (!answer.ok) return answer;
+      const problem = await lastingProblem(context, signal, () => problemOfCopy(node, group, context));
+      return problem ? { ok: false, reason: problem.reason, mayStillHappen: !problem.isFailure } : answer;
     });
   if (primary === undefined || running.length === 0) return proceed();
   return inSteps(async (begin) => {
@@ -104,22 +112,26 @@ async function testPrimary(
     throw new StepFailure(`correct the configuration of ${group} on ${node} first: ${tested.value.reason}`);
 }
 
-/** A copy counts as started whatever its server does, so the answer to its restart does not tell whether that runs. */
-async function whyNotBack(
-  node: string,
-  group: string,
-  { machine: { clock }, handle }: DaemonContext,
+/** Looks until there has been no problem for a moment. Resolves to a problem that outlasts the operator's time, or a failure that stays. */
+async function lastingProblem(
+  { machine: { clock } }: DaemonContext,
   signal: AbortSignal,
-): Promise<Answer | undefined> {
+  look: () => Problem | undefined,
+): Promise<Problem | undefined> {
   for (let calmMs = 0, failedMs = 0; calmMs < CALM_MS; await pause(clock, LOOK_EVERY_MS)) {
-    const copy = replicationOf(group, handle.status())?.copies.find((one) => one.node === node);
-    if (copy === undefined) return undefined;
-    calmMs = NOT_BACK.has(copy.state) ? 0 : calmMs + LOOK_EVERY_MS;
-    if (copy.state === "failed") failedMs += LOOK_EVERY_MS;
-    if (calmMs === 0 && (signal.aborted || failedMs > FAILED_MS))
-      return { ok: false, reason: copyText(group, copy), mayStillHappen: copy.state !== "failed" };
+    const problem = look();
+    calmMs = problem === undefined ? calmMs + LOOK_EVERY_MS : 0;
+    if (problem?.isFailure) failedMs += LOOK_EVERY_MS;
+    if (problem !== undefined && (signal.aborted || failedMs > FAILED_MS)) return problem;
   }
   return undefined;
+}
+
+/** A copy counts as started whatever its server does, so the answer to its restart does not tell whether that runs. */
+function problemOfCopy(node: string, group: string, { handle }: DaemonContext): Problem | undefined {
+  const copy = replicationOf(group, handle.status())?.copies.find((one) => one.node === node);
+  if (copy === undefined || !NOT_BACK.has(copy.state)) return undefined;
+  return { reason: copyText(group, copy), isFailure: copy.state === "failed" };
 }
 
 class RollingRestart {
@@ -222,21 +234,19 @@ class RollingRestart {
   }
 
   private async recovered(): Promise<void> {
-    for (
-      let calmMs = 0, failedMs = 0;
-      calmMs < CALM_MS;
-      await pause(this.context.machine.clock, LOOK_EVERY_MS)
-    ) {
-      const status = this.context.handle.status();
-      const problem =
-        shortfallOf([this.before], status) ?? (status.policy.stable ? undefined : status.policy.why);
-      const { copies } = this.now();
-      const isLacking = copies.every(isInStep) && copies.some(({ lacks }) => lacks !== undefined);
-      if (copies.some(({ state }) => state === "failed") || (isLacking && problem !== undefined))
-        failedMs += LOOK_EVERY_MS;
-      if (this.signal.aborted || failedMs > FAILED_MS) throw new StepFailure(problem ?? "its time is over");
-      calmMs = problem === undefined ? calmMs + LOOK_EVERY_MS : 0;
-    }
+    const problem = await lastingProblem(this.context, this.signal, () => this.problem());
+    if (problem !== undefined || this.signal.aborted)
+      throw new StepFailure(problem?.reason ?? "its time is over");
+  }
+
+  private problem(): Problem | undefined {
+    const status = this.context.handle.status();
+    const reason =
+      shortfallOf([this.before], status) ?? (status.policy.stable ? undefined : status.policy.why);
+    if (reason === undefined) return undefined;
+    const { copies } = this.now();
+    const isLacking = copies.every(isInStep) && copies.some(({ lacks }) => lacks !== undefined);
+    return { reason, isFailure: isLacking || copies.some(({ state }) => state === "failed") };
   }
 
   private request(request: OperatorRequest, signal: AbortSignal): Promise<Answer> {
