@@ -17,8 +17,9 @@ const query = async (statement: string): Promise<string> =>
   (await bravo.run(`${PSQL} "${statement}"`)).stdout.trim();
 const stateOfUnit = async (machine: Machine): Promise<string> =>
   (await machine.run(`systemctl is-active ${UNIT}`)).stdout.trim();
+/** Each has one checkpointer. The agent also runs `postgres` to read settings, and that is no server. */
 const servers = async (machine: Machine): Promise<string> =>
-  machine.must("pgrep -f '^/usr/lib/postgresql/.*/postgres '");
+  machine.must("ps -o ppid= -p $(pgrep -d, -f '^postgres: .*checkpointer')");
 
 async function expectStandby({ name }: Machine): Promise<void> {
   const names =
