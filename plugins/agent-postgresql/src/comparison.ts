@@ -93,9 +93,13 @@ export class Comparison {
     return this.known?.profile.failoverSlots.filter((name) => subscribers?.includes(name) !== true) ?? [];
   }
 
-  /** The process that synchronizes them pauses for up to 30 s. */
+  /**
+   * The process that synchronizes them pauses for up to 30 s. If it has ended, the postmaster starts another only when it wakes up, which takes a minute
+   * or a new connection.
+   */
   private async hurrySlots(signal: AbortSignal): Promise<void> {
-    const workers = await this.server.asker(signal)<{ pid: number }>(
+    const askAnew = this.server.askerIn("postgres", signal);
+    const workers = await askAnew<{ pid: number }>(
       "select pid from pg_stat_activity where backend_type = 'slotsync worker'",
     );
     for (const { pid } of workers) await this.server.here.account.kill(pid, "SIGHUP");

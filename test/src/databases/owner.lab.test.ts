@@ -249,6 +249,31 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       if (!isDebian) await expectSubscribed();
     });
 
+    it.skipIf(isDebian)(
+      "has the process that synchronizes slots started again while one is missing",
+      async () => {
+        const primary = await healthy();
+        const [standby] = others(primary);
+        // Without a query, because a connection wakes the postmaster.
+        const worker = async () => (await standby.shell("pgrep -f '^postgres: .*slotsync' || true")).trim();
+        const endWorker = async () => {
+          await expect.poll(() => shown(standby, "port").then(worker), SOON).not.toBe("");
+          const pid = await worker();
+          await sh(standby, `kill ${pid}`);
+          await expect.poll(worker, SOON).not.toBe(pid);
+        };
+        // PostgreSQL leaves one that ends soon after its start for a minute.
+        await endWorker();
+        await endWorker();
+        await native.sql(
+          primary,
+          "select pg_create_logical_replication_slot('late', 'pgoutput', failover => true)",
+        );
+        await expect.poll(worker, { ...SOON, timeout: 40_000 }).not.toBe("");
+        await native.sql(primary, "select pg_drop_replication_slot('late')");
+      },
+    );
+
     it("takes no timeline twice in a forced promotion that cannot read the archive", async () => {
       const { name } = await healthy();
       const histories = () => readdirSync(shared).filter((file) => file.endsWith(".history"));
