@@ -2,7 +2,9 @@
 // programs on opposite nodes, so that each node answers once as heartbeat and once as Systole.
 import { beforeAll, expect, it } from "vitest";
 import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
+import type { Lab } from "../lab-kit/lab.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
+import { waitFor } from "../lab-kit/wait.js";
 import { HEARTBEAT_ON_MASTER, openAtRest, SYSTOLE_ON_MASTER } from "./chain-run.js";
 import { askAll, CL_STATUS, questions, type Answered } from "./cl-status.js";
 import { describeInterop } from "./describe-chain.js";
@@ -21,6 +23,7 @@ async function answersOf(pairing: Pairing): Promise<Readonly<Record<NodeName | "
   const variant = { ...PATIENT, initdeadSeconds: 3 };
   const lab = await openAtRest({ implementation: "heartbeat", implementations, variant });
   try {
+    await untilSilent(lab);
     const [master, cluster1, own] = await Promise.all([
       askAll(lab, "master", [CL_STATUS]),
       askAll(lab, "cluster1", [CL_STATUS]),
@@ -31,6 +34,17 @@ async function answersOf(pairing: Pairing): Promise<Readonly<Record<NodeName | "
   } finally {
     await lab?.close();
   }
+}
+
+/**
+ * ipfail asks for a failback a few seconds after the start. Each message of that makes `cl_status` wait anew for an answer, until its alarm ends it with 12.
+ * It exits with 13 when neither an answer nor a message has come in the time given.
+ */
+async function untilSilent(lab: Lab): Promise<void> {
+  const unanswered = [CL_STATUS, "clientstatus", "nobody", "ipfail", "4000"];
+  await waitFor("a silent cluster", async () => (await lab.node("master").host.run(unanswered)).code === 13, {
+    timeoutMs: 60_000,
+  });
 }
 
 function byQuestion(answers: readonly Answered[]): Answers {
