@@ -249,9 +249,9 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       if (!isDebian) await expectSubscribed();
     });
 
-    it.skipIf(isDebian)(
-      "has the process that synchronizes slots started again while one is missing",
-      async () => {
+    // Debian's version has no failover slots.
+    if (!isDebian)
+      it("has the process that synchronizes slots started again while one is missing", async () => {
         const primary = await healthy();
         const [standby] = others(primary);
         // Without a query, because a connection wakes the postmaster.
@@ -271,8 +271,7 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
         );
         await expect.poll(worker, { ...SOON, timeout: 40_000 }).not.toBe("");
         await native.sql(primary, "select pg_drop_replication_slot('late')");
-      },
-    );
+      });
 
     it("takes no timeline twice in a forced promotion that cannot read the archive", async () => {
       const { name } = await healthy();
