@@ -55,7 +55,6 @@ export class Comparison {
     if (synchronizes) await dropSuperseded(ask, profile.failoverSlots);
     const hasMerged = await takeSettings(here, profile, signal);
     if (hasNewRole || hasMerged) await server.reload(signal);
-    if (synchronizes && this.missingSlots().length > 0) await this.hurrySlots(signal);
     const own = await readConfiguration(here, ask);
     const other = differences(own, profile, observer.pendingSettings);
     this.found = [
@@ -65,6 +64,8 @@ export class Comparison {
         ...other,
       ]),
     ];
+    // It comes last because the server may refuse the connection.
+    if (synchronizes && this.missingSlots().length > 0) await this.hurrySlots(signal);
   }
 
   private async ofMachine(
