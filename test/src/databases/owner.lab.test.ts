@@ -1,6 +1,6 @@
 // A database with years of settings, an archive and subscribers, as its owner has set it up.
 import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { formCluster } from "../lab-kit/init-and-join.js";
 import { pause } from "../lab-kit/wait.js";
@@ -104,6 +104,10 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
         `create subscription feed connection 'host=${ADDRESS} connect_timeout=2' publication feed ${isDebian ? "" : "with (failover)"}`,
       );
     }, 400_000);
+
+    afterEach(async ({ task }) => {
+      if (task.result?.state === "fail") console.log(await native.describe().catch(String));
+    });
 
     afterAll(async () => {
       await asOwner("pg_ctl", "-D", `${shared}/subscriber`, "-m", "immediate", "stop").catch(String);
