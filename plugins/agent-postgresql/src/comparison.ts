@@ -17,6 +17,7 @@ const MOST_NAMED = 3;
 
 export class Comparison {
   private readonly chore = new Chore();
+  private announced = "";
   private known: { readonly profile: Profile; readonly digest: string } | undefined;
   private looked: { readonly basis: string; readonly atMs: number } | undefined;
   private found: readonly string[] = [];
@@ -36,7 +37,12 @@ export class Comparison {
 
   /** `digest`: of the profile that the primary has now. */
   refresh(digest: string): Promise<void> {
-    return this.chore.run((signal) => this.compare(digest, signal));
+    this.announced = digest;
+    return this.chore.run(async (signal) => {
+      await this.compare(digest, signal);
+      // Before a switchover, the primary does not wait until the next refresh.
+      if (this.announced !== digest) await this.compare(this.announced, signal);
+    });
   }
 
   private async compare(digest: string, signal: AbortSignal): Promise<void> {

@@ -3,6 +3,7 @@
 // `systole sync` copies nothing in the data directory, so the agent makes a three-way merge there. Each setting of ALTER SYSTEM and each file is one
 // item. The base has the items as they were when the nodes last agreed, so a standby can tell the primary's change from its own, which it keeps.
 import { dirname, join, relative } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { parsedJson } from "@systole/sdk";
 import { alter, alteredSettings, autoFile } from "./auto-conf.js";
 import { isUnder, type Settings } from "./contract.js";
@@ -59,6 +60,10 @@ export function pathsOfItems(paths: Paths, items: Settings): readonly string[] {
     autoFile(paths),
     ...Object.keys(items).flatMap((key) => (isFile(key) ? join(paths.data, key) : [])),
   ];
+}
+
+export async function haveChanged(here: Installation, items: Settings): Promise<boolean> {
+  return !isDeepStrictEqual(await itemsOf(here, Object.keys(items)), items);
 }
 
 export async function readBase({ account, paths }: Installation): Promise<Settings | undefined> {

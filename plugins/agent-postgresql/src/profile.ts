@@ -1,10 +1,18 @@
 // The primary describes in a file of its data directory what another copy needs to take its place. Standbys read that when its digest changes.
 import { createHash } from "node:crypto";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { errorText, pause, waitFor } from "@systole/sdk";
 import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
-import { type Configuration, pathsOfItems, readBase, readConfiguration, writeBase } from "./configuration.js";
+import {
+  type Configuration,
+  haveChanged,
+  pathsOfItems,
+  readBase,
+  readConfiguration,
+  writeBase,
+} from "./configuration.js";
 import type { Settings } from "./contract.js";
 import { archivePaths, libraryPaths, type Needs, presentOf } from "./machine.js";
 import { PROFILE_FILE } from "./primary-facts.js";
@@ -103,13 +111,21 @@ export class ProfileWriter {
   /** Before a switchover: gives the standbys time to take over a setting that was just made. */
   async handOver(signal: AbortSignal): Promise<void> {
     const { clock } = this.server.here.host;
-    const earlier = this.chore.isRunning() ? this.refresh() : Promise.resolve();
-    await waitFor(
-      earlier.then(() => this.refreshIfChanged()),
-      { signal, limitMs: TAKEN_MS },
-    );
+    // A file that cannot be read must not prevent the stop.
+    const published = this.publishItems().catch(() => undefined);
+    await waitFor(published, { signal, limitMs: TAKEN_MS });
     const leftMs = (this.items?.sinceMs ?? -Infinity) + TAKEN_MS - clock.nowMs();
     if (leftMs > 0) await pause(clock, leftMs, signal);
+  }
+
+  /** Asks the server nothing unless the files have changed, because it may not answer any more. */
+  private async publishItems(): Promise<void> {
+    const { here } = this.server;
+    const known = this.items?.all ?? (await readBase(here));
+    if (known === undefined || !(await haveChanged(here, known))) return;
+    // A refresh that is under way may have read the files before the change.
+    if (this.chore.isRunning()) await this.refresh();
+    await this.refresh();
   }
 
   private async write(signal: AbortSignal): Promise<void> {
@@ -144,11 +160,12 @@ export class ProfileWriter {
   private async noteItems(all: Settings): Promise<void> {
     const { here, observer } = this.server;
     const nowMs = here.host.clock.nowMs();
-    if (this.items === undefined || JSON.stringify(all) !== JSON.stringify(this.items.all))
-      this.items = { all, sinceMs: this.items === undefined ? -Infinity : nowMs };
+    const base = await readBase(here);
+    const isNew = !isDeepStrictEqual(all, this.items?.all ?? base ?? all);
+    this.items = { all, sinceMs: isNew ? nowMs : (this.items?.sinceMs ?? -Infinity) };
     const isTaken =
       observer.last?.followers && this.looked?.startFiles && nowMs - this.changedAtMs >= TAKEN_MS;
-    if (isTaken || (await readBase(here)) === undefined) await writeBase(here, all);
+    if (isTaken || base === undefined) await writeBase(here, all);
   }
 
   private async survey(commits: string, signal: AbortSignal): Promise<Survey> {
