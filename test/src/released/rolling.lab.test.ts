@@ -57,7 +57,9 @@ function upgradesFrom(release: Release): void {
   beforeAll(async () => {
     released = programAt(await releasedLauncher(release));
   }, 1_000_000);
-  afterEach(async () => {
+  afterEach(async ({ task }) => {
+    if (task.result?.state === "fail")
+      for (const node of lab?.nodes ?? []) console.log(`--- ${node.name}\n${node.logTail(300)}`);
     await lab?.close();
     lab = undefined;
   });
