@@ -15,6 +15,7 @@ import { root } from "./run.mjs";
  * @property {(file: string) => string} [batch] Files with the same answer are one job, because each is shorter than the start of a process.
  * @property {boolean} [computes] Its tests have no real timers, so they can wait for the processor.
  * @property {boolean} [isAlone] Each of its files needs all cores.
+ * @property {boolean} [excludesLabs] Only jobs that compute may run beside it.
  * @property {boolean} [inGate] `npm test` runs it.
  * @property {readonly string[]} [inputs] Inputs that reach its tests by other ways than through the files of the checkout.
  * @property {number} [workers] How many of its files `npm run test:PART` runs at once. Default: the number of cores.
@@ -175,7 +176,7 @@ export const SUITES = [
     // A virtual machine reads the checkout without leaving access times.
     inputs: [PRODUCT, "test/src/machines/init"],
     // The daemons of a lab have a higher priority than qemu, and a guest that they starve is rightly reset by its watchdog.
-    isAlone: true,
+    excludesLabs: true,
     workers: 1,
   },
 ];

@@ -2,7 +2,7 @@
 // machine, so that they are not late. Jobs that only compute have a low priority, and fill the rest.
 import { availableParallelism } from "node:os";
 
-/** @typedef {{ name: string, computes: boolean, seconds: number, weight: number }} Entry */
+/** @typedef {{ name: string, computes: boolean, excludesLabs?: boolean, seconds: number, weight: number }} Entry */
 
 /** The share of the cores for jobs with real timers. Their load comes in bursts. */
 const TIMED_SHARE = 0.75;
@@ -20,7 +20,8 @@ export class Pool {
   }
 
   /**
-   * Calls `work` when there is room for the entry. The longest entries go first, so that short ones are left for the end.
+   * Calls `work` when there is room for the entry. The longest entries go first, so that short ones are left for the end. Before them go those
+   * that exclude labs, while there are still jobs that compute for the other cores.
    * @type {<Value>(entry: Entry, work: () => Promise<Value>) => Promise<Value>}
    */
   async run(entry, work) {
@@ -38,8 +39,9 @@ export class Pool {
   }
 
   #admit() {
+    const rankOf = ({ computes, excludesLabs }) => (excludesLabs ? 0 : computes ? 2 : 1);
     const inOrder = this.#waiting.toSorted(
-      ({ entry: one }, { entry: other }) => one.computes - other.computes || other.seconds - one.seconds,
+      ({ entry: one }, { entry: other }) => rankOf(one) - rankOf(other) || other.seconds - one.seconds,
     );
     this.#waiting = inOrder.filter(({ entry, start }) => {
       if (!this.#hasRoomFor(entry)) return true;
@@ -51,10 +53,11 @@ export class Pool {
 
   /** @type {(entry: Entry) => boolean} */
   #hasRoomFor(entry) {
-    const weightOf = ({ weight }) => Math.max(weight, LEAST_WEIGHT);
+    const share = this.cores * TIMED_SHARE;
+    const weightOf = ({ weight, excludesLabs }) => (excludesLabs ? share : Math.max(weight, LEAST_WEIGHT));
     const timed = [...this.running].filter(({ computes }) => !computes);
     const timedLoad = timed.reduce((sum, one) => sum + weightOf(one), 0);
     if (entry.computes) return timedLoad + (this.running.size - timed.length) < this.cores;
-    return timed.length === 0 || timedLoad + weightOf(entry) <= this.cores * TIMED_SHARE;
+    return timed.length === 0 || timedLoad + weightOf(entry) <= share;
   }
 }

@@ -14,6 +14,7 @@ function poolOf(jobs: string) {
       seconds: Number(seconds),
       weight: Number(weight ?? 1),
       computes: weight === undefined,
+      excludesLabs: name?.startsWith("qemu"),
     };
     void pool.run(entry, () => new Promise((end) => ends.set(name, end)));
   }
@@ -39,6 +40,13 @@ it("starts nothing beside a lab that needs the whole machine", async () => {
   const runningAfter = poolOf("busy:9:Infinity lab:1:0.2 sim:5");
   expect(await runningAfter()).toBe("busy");
   expect(await runningAfter("busy")).toBe("lab sim");
+});
+
+it("begins with the virtual machines, one at a time, and lets only a job that computes run beside them", async () => {
+  const runningAfter = poolOf("long:9:0.2 qemu1:5:0.3 qemu2:4:0.3 lives:3 sim:2");
+  expect(await runningAfter()).toBe("qemu1 lives");
+  expect(await runningAfter("qemu1", "lives")).toBe("qemu2 sim");
+  expect(await runningAfter("qemu2")).toBe("sim long");
 });
 
 it("takes a machine for as much slower as its jobs have needed more processor time, and never for faster", () => {
