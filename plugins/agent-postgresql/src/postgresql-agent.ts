@@ -54,7 +54,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
     { urgent = false }: StopOptions = {},
   ): Promise<OperationResult> {
     return this.operation(resource, signal, async ({ server, replacement, upkeep }) => {
-      if (!urgent) await upkeep.profile?.handOver(signal);
+      if (!urgent) await upkeep.handOver(signal);
       await replacement.job.clear(signal);
       await server.stop(urgent, signal);
     });
@@ -150,11 +150,13 @@ export class PostgresqlAgent implements ReplicatingAgent {
   async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {
     const { here, server } = this.copyOf(resource);
     const [problem] = await this.validate(resource, signal);
-    if (problem !== undefined || here.paths.config === here.paths.data) return problem;
+    if (problem !== undefined) return problem;
     try {
       const postmaster = await findPostmaster(here);
       // A standby is asked about files that are not in place yet, and which its server must not get.
       const isPrimary = postmaster?.isOwn === true && postmaster.isOpen && !(await isStandby(here));
+      // Files among the data of a standby are yet to come from the primary.
+      if (!isPrimary && here.paths.config === here.paths.data) return undefined;
       if (isPrimary) await loadCopies(here, postmaster);
       return (await checkSettings(here, signal, isPrimary ? server.askerIn("postgres", signal) : undefined))
         .refusals[0];

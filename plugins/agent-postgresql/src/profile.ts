@@ -116,6 +116,12 @@ export class ProfileWriter {
     await waitFor(published, { signal, limitMs: TAKEN_MS });
     const leftMs = (this.items?.sinceMs ?? -Infinity) + TAKEN_MS - clock.nowMs();
     if (leftMs > 0) await pause(clock, leftMs, signal);
+    // Otherwise, as a standby, it would keep the setting as its own when the next primary changes it.
+    if (this.items !== undefined && this.canBeTaken() && !signal.aborted)
+      await waitFor(
+        writeBase(this.server.here, this.items.all).catch(() => undefined),
+        { signal, limitMs: TAKEN_MS },
+      );
   }
 
   /** Asks the server nothing unless the files have changed, because it may not answer any more. */
@@ -158,14 +164,17 @@ export class ProfileWriter {
   }
 
   private async noteItems(all: Settings): Promise<void> {
-    const { here, observer } = this.server;
+    const { here } = this.server;
     const nowMs = here.host.clock.nowMs();
     const base = await readBase(here);
     const isNew = !isDeepStrictEqual(all, this.items?.all ?? base ?? all);
     this.items = { all, sinceMs: isNew ? nowMs : (this.items?.sinceMs ?? -Infinity) };
-    const isTaken =
-      observer.last?.followers && this.looked?.startFiles && nowMs - this.changedAtMs >= TAKEN_MS;
+    const isTaken = this.canBeTaken() && nowMs - this.changedAtMs >= TAKEN_MS;
     if (isTaken || base === undefined) await writeBase(here, all);
+  }
+
+  private canBeTaken(): boolean {
+    return Boolean(this.server.observer.last?.followers && this.looked?.startFiles);
   }
 
   private async survey(commits: string, signal: AbortSignal): Promise<Survey> {

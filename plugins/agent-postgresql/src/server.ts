@@ -16,7 +16,7 @@ import type { Installation } from "./installation.js";
 import { higherLimits } from "./limits.js";
 import { Observer } from "./observer.js";
 import { findPostmaster, launch, type Postmaster, send, shutDown } from "./postmaster.js";
-import { routeTo } from "./primary-facts.js";
+import { routeTo, PROFILE_FILE } from "./primary-facts.js";
 import { createRoles } from "./roles.js";
 import { lastComplaint } from "./server-log.js";
 import { type Ask, Session } from "./session.js";
@@ -101,6 +101,8 @@ export class Server {
       this.prepareFiles(signal),
       setStartedAtBoot(here, false, signal),
       dropLastPlaceholders(here),
+      // After a promotion, a standby that cannot start would take the outdated settings in it.
+      here.account.remove(join(here.paths.data, PROFILE_FILE)),
     ]);
     await here.account.write(join(here.paths.data, "standby.signal"), "");
     await here.account.remove(join(here.paths.data, "recovery.signal"));

@@ -1,9 +1,10 @@
 // The regular work beside a running server.
-import { type CopyState, timeLimit } from "@systole/sdk";
+import { type CopyState, timeLimit, waitFor } from "@systole/sdk";
 import { restoreAccess } from "./access.js";
 import { ifRefused } from "./account.js";
 import { type Archive, ARCHIVER, type Archiver } from "./archive.js";
 import { Comparison } from "./comparison.js";
+import { haveChanged, readBase } from "./configuration.js";
 import { keepId } from "./identity.js";
 import { higherLimits, isLimit, overriddenLimits } from "./limits.js";
 import { loadCopies, type Postmaster } from "./postmaster.js";
@@ -18,6 +19,8 @@ import { Stall } from "./stall.js";
 const CHECKPOINT_MS = 3_600_000;
 /** For so long after its profile has changed, a primary helps its standbys to synchronize failover slots. */
 const SYNCHRONIZE_MS = 60_000;
+/** A server that does not answer delays its stop by no more. */
+const BEGIN_MS = 2000;
 /** PostgreSQL keeps the flag of a line that was added and removed again. */
 const PENDING = `select name from pg_settings
   where pending_restart and (source <> 'default' or lower(name) in (select lower(name) from pg_file_settings))`;
@@ -67,19 +70,43 @@ export class Upkeep {
       await restoreAccess(server.here, signal).then(() => server.reload(signal));
   }
 
+  /** See `ProfileWriter.handOver`. A primary may be stopped before its first upkeep. */
+  async handOver(signal: AbortSignal): Promise<void> {
+    const { here, observer } = this.server;
+    const begin = async (): Promise<void> => {
+      const base = await readBase(here);
+      const isChanged = base !== undefined && (await haveChanged(here, base));
+      if (isChanged && (await this.server.running()).isOwn) await this.asPrimary(signal);
+    };
+    if (this.profile === undefined && observer.last?.isStandby === false)
+      await waitFor(
+        begin().catch(() => undefined),
+        { signal, limitMs: BEGIN_MS },
+      );
+    await this.profile?.handOver(signal);
+  }
+
+  /** From then on it gives notice to the standbys, which includes the state of the archive. */
+  private async asPrimary(signal: AbortSignal): Promise<ProfileWriter> {
+    const { server, archive } = this;
+    this.stall.forget();
+    const profile = (this.profile ??= new ProfileWriter(server));
+    this.comparison = undefined;
+    if (server.observer.last?.archives)
+      await archive.tend((await server.asker(signal)<Archiver>(ARCHIVER))[0] as Archiver);
+    else archive.forget();
+    return profile;
+  }
+
   private async ofPrimary(
     { pid }: Postmaster,
     others: readonly string[],
     signal: AbortSignal,
   ): Promise<void> {
-    const { server, archive } = this;
+    const { server } = this;
     const [{ here }, ask] = [server, server.asker(signal)];
-    const { archives, followers, hasFailoverSlots } = server.observer.last ?? {};
-    this.stall.forget();
-    [this.profile, this.comparison] = [this.profile ?? new ProfileWriter(server), undefined];
-    const { profile } = this;
-    if (archives) await archive.tend((await ask<Archiver>(ARCHIVER))[0] as Archiver);
-    else archive.forget();
+    const { followers, hasFailoverSlots } = server.observer.last ?? {};
+    const profile = await this.asPrimary(signal);
     await keepSlots(ask, others.map(slotOf));
     await advanceToStandbys(ask);
     await server.keepRole(signal);

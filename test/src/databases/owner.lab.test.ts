@@ -294,6 +294,36 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       await expect.poll(histories, SOON).toHaveLength(last + 16);
     });
 
+    it("tests the primary's settings before it restarts that, and says if it does not come back", async () => {
+      const primary = await healthy();
+      await native.sql(primary, "alter system set shared_preload_libraries = nope");
+      expect(await said(primary, "restart", "db", "--node", primary.name)).toMatch(/^1.*first: .*nope/);
+      await alter(primary, "reset shared_preload_libraries");
+      expect(await healthy()).toBe(primary);
+      await alter(primary, "set huge_pages = on");
+      expect(await said(primary, "restart", "db", "--node", primary.name)).toMatch(/^1.*could not map/);
+      await native.writesAgain();
+      await alter(native.primary() as Machine, "reset huge_pages");
+      await healthy();
+    });
+
+    it("takes each setting along in switchovers that follow each other at once", async () => {
+      await healthy();
+      for (const value of ["11MB", "12MB", "13MB", "7MB"]) {
+        const primary = native.primary() as Machine;
+        await alter(primary, `set work_mem = '${value}'`);
+        await expect
+          .poll(() => said(primary, "move", "db", others(primary)[0].name, "--yes"), SOON)
+          .toMatch(/^0/);
+        await native.until("another primary", () => ![primary, undefined].includes(native.primary()));
+        expect(await shown(native.primary() as Machine, "work_mem")).toBe(value);
+      }
+      await native.lab.systole("alpha", "clear", "db");
+      // An earlier profile would give a standby that does not start the settings of that time.
+      for (const standby of others(await healthy()))
+        expect(await sh(standby, `ls ${native.data}`)).not.toContain("systole.profile");
+    });
+
     it("gives up the log for a standby that is away, and stays where it is", async () => {
       const primary = await healthy();
       const [away] = others(primary);

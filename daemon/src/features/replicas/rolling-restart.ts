@@ -76,7 +76,7 @@ export async function restartCopies(
       if (node === primary) await testPrimary(node, before, context);
       const answer = await proceed();
       if (!answer.ok) return answer;
-      const problem = await lastingProblem(context, signal, () => problemOfCopy(node, group, context));
+      const problem = await lastingProblem(context, signal, () => problemOfCopy(node, before, context));
       return problem ? { ok: false, reason: problem.reason, mayStillHappen: !problem.isFailure } : answer;
     });
   if (primary === undefined || running.length === 0) return proceed();
@@ -128,9 +128,16 @@ async function lastingProblem(
 }
 
 /** A copy counts as started whatever its server does, so the answer to its restart does not tell whether that runs. */
-function problemOfCopy(node: string, group: string, { handle }: DaemonContext): Problem | undefined {
-  const copy = replicationOf(group, handle.status())?.copies.find((one) => one.node === node);
-  if (copy === undefined || !NOT_BACK.has(copy.state)) return undefined;
+function problemOfCopy(
+  node: string,
+  { group, primary }: Replication,
+  { handle }: DaemonContext,
+): Problem | undefined {
+  const copies = replicationOf(group, handle.status())?.copies ?? [];
+  const copy = copies.find((one) => one.node === node);
+  // The server of a primary may be started only by its next election.
+  const isElecting = node === primary && !copies.some(({ state }) => state === "primary");
+  if (copy === undefined || !(isElecting || NOT_BACK.has(copy.state))) return undefined;
   return { reason: copyText(group, copy), isFailure: copy.state === "failed" };
 }
 
