@@ -59,7 +59,7 @@ function upgradesFrom(release: Release): void {
   }, 1_000_000);
   afterEach(async ({ task }) => {
     if (task.result?.state === "fail")
-      for (const node of lab?.nodes ?? []) console.log(`--- ${node.name}\n${node.logTail(300)}`);
+      for (const node of lab?.nodes ?? []) process.stderr.write(`${node.name}\n${node.logTail(300)}\n`);
     await lab?.close();
     lab = undefined;
   });
