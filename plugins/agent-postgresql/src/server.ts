@@ -16,7 +16,7 @@ import type { Installation } from "./installation.js";
 import { higherLimits } from "./limits.js";
 import { Observer } from "./observer.js";
 import { findPostmaster, launch, type Postmaster, send, shutDown } from "./postmaster.js";
-import { routeTo, PROFILE_FILE } from "./primary-facts.js";
+import { PROFILE_FILE, routeTo } from "./primary-facts.js";
 import { createRoles } from "./roles.js";
 import { lastComplaint } from "./server-log.js";
 import { type Ask, Session } from "./session.js";
