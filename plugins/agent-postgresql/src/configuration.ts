@@ -62,8 +62,10 @@ export function pathsOfItems(paths: Paths, items: Settings): readonly string[] {
   ];
 }
 
-export async function haveChanged(here: Installation, items: Settings): Promise<boolean> {
-  return !isDeepStrictEqual(await itemsOf(here, Object.keys(items)), items);
+/** Whether the files differ from these items, or else from the base. */
+export async function haveChanged(here: Installation, items?: Settings): Promise<boolean> {
+  const known = items ?? (await readBase(here));
+  return known !== undefined && !isDeepStrictEqual(await itemsOf(here, Object.keys(known)), known);
 }
 
 export async function readBase({ account, paths }: Installation): Promise<Settings | undefined> {

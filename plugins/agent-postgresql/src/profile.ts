@@ -126,9 +126,7 @@ export class ProfileWriter {
 
   /** Asks the server nothing unless the files have changed, because it may not answer any more. */
   private async publishItems(): Promise<void> {
-    const { here } = this.server;
-    const known = this.items?.all ?? (await readBase(here));
-    if (known === undefined || !(await haveChanged(here, known))) return;
+    if (!(await haveChanged(this.server.here, this.items?.all))) return;
     // A refresh that is under way may have read the files before the change.
     if (this.chore.isRunning()) await this.refresh();
     await this.refresh();

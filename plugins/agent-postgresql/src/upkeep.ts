@@ -4,7 +4,7 @@ import { restoreAccess } from "./access.js";
 import { ifRefused } from "./account.js";
 import { type Archive, ARCHIVER, type Archiver } from "./archive.js";
 import { Comparison } from "./comparison.js";
-import { haveChanged, readBase } from "./configuration.js";
+import { haveChanged } from "./configuration.js";
 import { keepId } from "./identity.js";
 import { higherLimits, isLimit, overriddenLimits } from "./limits.js";
 import { loadCopies, type Postmaster } from "./postmaster.js";
@@ -74,9 +74,7 @@ export class Upkeep {
   async handOver(signal: AbortSignal): Promise<void> {
     const { here, observer } = this.server;
     const begin = async (): Promise<void> => {
-      const base = await readBase(here);
-      const isChanged = base !== undefined && (await haveChanged(here, base));
-      if (isChanged && (await this.server.running()).isOwn) await this.asPrimary(signal);
+      if ((await haveChanged(here)) && (await this.server.running()).isOwn) await this.asPrimary(signal);
     };
     if (this.profile === undefined && observer.last?.isStandby === false)
       await waitFor(
