@@ -38,6 +38,10 @@ const ofTheMachine = (self: string): readonly RegExp[] => [
   new RegExp(`Ignored standby message 'done' from ${self} in state`),
 ];
 
+/** heartbeat signs its pings, and dumps one that returns after it has changed its key. No peer sends it such a message. */
+const OWN_PING =
+  /^.*authtoken does not match.*\n.*netstring authentication failed.*\n.*MSG: Dumping.*\n.*\[t=NS_st\]\n.*\[st=ping\]\n.*\[info=ping\](?:\n.*MSG\[\d+\] :.*)*/gm;
+
 /** The ERROR and CRIT lines of a node's log, without the parts that differ between runs. Each call continues where the last one ended. */
 export class ErrorLines {
   private readCharacters = 0;
@@ -52,7 +56,10 @@ export class ErrorLines {
     const lines = added
       .split("\n")
       .filter((line) => /heartbeat: \[\d+\]: (ERROR|CRIT|EMERG):|ERROR:/.test(line));
-    const mattering = lines.filter((line) => !ofTheMachine(this.node.name).some((known) => known.test(line)));
+    const others = lines.join("\n").replaceAll(OWN_PING, "").match(/.+/g) ?? [];
+    const mattering = others.filter(
+      (line) => !ofTheMachine(this.node.name).some((known) => known.test(line)),
+    );
     return [...new Set(mattering.map(kindOf))];
   }
 }

@@ -93,8 +93,8 @@ function change(first: NodeName, from: readonly [number, string], to: readonly [
 describeChain(
   {
     name: "keys",
-    // With broadcasts or a ping node heartbeat receives its own packets, and complains about their signatures while its keys change.
-    variant: { ...PATIENT, medium: "mcast", auth: "crc", ping: false },
+    // With broadcasts heartbeat receives its own packets, and complains about their signatures while its keys change.
+    variant: { ...PATIENT, medium: "mcast", auth: "crc" },
     acts: [
       COLD_START,
       ...change("master", [1, CRC], [2, FIRST]),
