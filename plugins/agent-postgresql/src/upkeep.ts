@@ -46,9 +46,11 @@ export class Upkeep {
     const { server, profile, archive, stall } = this;
     const ofLimits = server.observer.pendingSettings.some(isLimit) ? server.whyLimitsKept : undefined;
     if (isPrimary) void profile?.refreshIfChanged().catch(() => undefined);
+    // A notice without the position lets the standbys drop the log that is not archived.
+    const knowsArchive = archive.unarchived !== undefined || server.observer.last?.archives !== true;
     const found = isPrimary
       ? {
-          notice: profile && `${profile.digest ?? ""} ${archive.unarchived ?? ""}`,
+          notice: profile && knowsArchive ? `${profile.digest ?? ""} ${archive.unarchived ?? ""}` : undefined,
           trouble: archive.trouble ?? profile?.trouble() ?? ofLimits,
           unreplicated: profile?.unreplicated(),
         }
