@@ -2,7 +2,13 @@
 import { type CopySource, errorText } from "@systole/sdk";
 import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
-import { type Configuration, differences, mergeItems, readConfiguration } from "./configuration.js";
+import {
+  type Configuration,
+  differences,
+  mergeItems,
+  readConfiguration,
+  settleChanges,
+} from "./configuration.js";
 import type { Installation } from "./installation.js";
 import { lacksOf } from "./machine.js";
 import { askPrimary, PROFILE_FILE, routeTo } from "./primary-facts.js";
@@ -129,6 +135,7 @@ export async function takeSettings(
   profile: Profile,
   signal: AbortSignal,
 ): Promise<boolean> {
+  await settleChanges(here, profile.base);
   const mayStart = profile.startFiles !== undefined && (await missingStartFiles(here, profile)).length === 0;
   return mayStart && mergeItems(here, profile.items, signal);
 }

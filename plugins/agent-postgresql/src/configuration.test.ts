@@ -3,16 +3,32 @@ import { tmpdir, userInfo } from "node:os";
 import { NodeProcesses } from "@systole/core/node";
 import { expect, it, onTestFinished } from "vitest";
 import { alteredSettings, standbyRole, writeRole } from "./auto-conf.js";
-import { mergeItems, writeBase } from "./configuration.js";
+import { mergeItems, noteChanges, settleChanges, writeBase } from "./configuration.js";
 import { type Host, Installation, type Paths } from "./installation.js";
 
-it("takes the primary's changes, keeps its own, and undoes what PostgreSQL cannot read", async () => {
+const { signal } = new AbortController();
+
+function newCopy() {
   const data = mkdtempSync(`${tmpdir()}/systole-settings-`);
   onTestFinished(() => rmSync(data, { recursive: true }));
   const paths = { data, config: data, programs: data, work: data, user: userInfo().username } as Paths;
   const here = new Installation(paths, { processes: new NodeProcesses() } as unknown as Host);
-  const { signal } = new AbortController();
   writeFileSync(`${data}/postgres`, '#!/bin/sh\n! grep -q typo "$4"/*.conf && echo 5432', { mode: 0o755 });
+  return { data, here };
+}
+
+/** It began its term with the first value of work_mem, and has published the others. */
+async function formerPrimary(values: readonly (string | undefined)[]) {
+  const { data, here } = newCopy();
+  for (const value of values) {
+    writeFileSync(`${data}/postgresql.auto.conf`, value === undefined ? "" : `work_mem = '${value}'\n`);
+    await noteChanges(here, await alteredSettings(here));
+  }
+  return here;
+}
+
+it("takes the primary's changes, keeps its own, and undoes what PostgreSQL cannot read", async () => {
+  const { data, here } = newCopy();
   writeFileSync(`${data}/postgresql.auto.conf`, "changed = 1\nreset = '1'\nown = '2'\n");
   await writeRole(here, standbyRole(""));
   await writeBase(here, { changed: "1", reset: "1", own: "1" });
@@ -23,4 +39,38 @@ it("takes the primary's changes, keeps its own, and undoes what PostgreSQL canno
   expect(await alteredSettings(here)).toEqual({ ...settings, own: "2" });
   expect(readFileSync(`${data}/more.conf`, "utf8")).toBe("a = 1");
   expect(await writeRole(here, standbyRole(""))).toBe(false);
+});
+
+it.each([
+  {
+    what: "takes the next value of a setting that it has handed over",
+    own: ["4", "7"],
+    had: "7",
+    has: "9",
+    ends: "9",
+  },
+  { what: "takes the next value of a setting that it has reset", own: ["4", undefined], has: "9", ends: "9" },
+  { what: "takes what a primary in between has set", own: ["4"], had: "9", has: "9", ends: "9" },
+  { what: "keeps a setting that its successor has missed", own: ["4", "7"], had: "4", has: "4", ends: "7" },
+  { what: "keeps a new setting that its successor has missed", own: [undefined, "7"], ends: "7" },
+  {
+    what: "keeps a return to the first value that its successor has missed",
+    own: ["4", "7", "4"],
+    had: "7",
+    has: "7",
+    ends: "4",
+  },
+])("a former primary $what", async ({ own, had, has, ends }) => {
+  const here = await formerPrimary(own);
+  await settleChanges(here, had ? { work_mem: had } : {});
+  await mergeItems(here, has ? { work_mem: has } : {}, signal);
+  expect(await alteredSettings(here)).toEqual({ work_mem: ends });
+});
+
+it("takes the next value of a setting that came with a copy of the primary", async () => {
+  const here = await formerPrimary(["4", "7"]);
+  await settleChanges(here);
+  await settleChanges(here, { work_mem: "4" });
+  await mergeItems(here, { work_mem: "9" }, signal);
+  expect(await alteredSettings(here)).toEqual({ work_mem: "9" });
 });

@@ -2,6 +2,7 @@
 //
 // `systole sync` copies nothing in the data directory, so the agent makes a three-way merge there. Each setting of ALTER SYSTEM and each file is one
 // item. The base has the items as they were when the nodes last agreed, so a standby can tell the primary's change from its own, which it keeps.
+// A primary cannot know what its standbys have taken. So it leaves its base alone, lists the items that it changes, and learns from its successor.
 import { dirname, join, relative } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { parsedJson } from "@systole/sdk";
@@ -23,6 +24,7 @@ select (select coalesce(jsonb_object_agg(lower(name), setting order by seqno), '
 
 /** A copy or rewind brings that of the primary. */
 const baseFile = ({ data }: Paths): string => join(data, "systole.settings");
+const changesFile = ({ data }: Paths): string => join(data, "systole.changes");
 const isFile = (key: string): boolean => key.startsWith("./");
 
 export interface Configuration {
@@ -40,7 +42,7 @@ export interface Configuration {
 export async function readConfiguration(
   here: Installation,
   ask: Ask,
-  earlier: Settings = {},
+  earlier: readonly string[] = [],
 ): Promise<Configuration> {
   type Row = Omit<Configuration, "items"> & { readonly paths: readonly string[] };
   const [row] = await ask<Row>(CONFIGURATION, [[autoFile(here.paths), serverFile(here.paths)]]);
@@ -48,7 +50,7 @@ export async function readConfiguration(
   return {
     ...rest,
     items: await itemsOf(here, [
-      ...Object.keys(earlier),
+      ...earlier,
       ...[...paths, environmentFile(here.paths)].map((path) => `./${relative(here.paths.data, path)}`),
     ]),
   };
@@ -74,6 +76,37 @@ export async function readBase({ account, paths }: Installation): Promise<Settin
 
 export async function writeBase({ account, paths }: Installation, items: Settings): Promise<void> {
   await account.write(baseFile(paths), JSON.stringify(items, Object.keys(items).toSorted()));
+}
+
+/** The items that this copy has changed as a primary. */
+export async function readChanges({ account, paths }: Installation): Promise<readonly string[]> {
+  return (parsedJson((await account.textOf(changesFile(paths))) ?? "") ?? []) as readonly string[];
+}
+
+/** On a primary. Resolves to the base. */
+export async function noteChanges(here: Installation, items: Settings): Promise<Settings> {
+  const [base, known] = [await readBase(here), await readChanges(here)];
+  if (base === undefined) return writeBase(here, items).then(() => items);
+  const added = Object.keys({ ...base, ...items }).filter(
+    (key) => base[key] !== items[key] && !known.includes(key),
+  );
+  if (added.length > 0)
+    await here.account.write(changesFile(here.paths), JSON.stringify([...known, ...added]));
+  return base;
+}
+
+/** Sets the base of those items to what the next primary had of them. After a copy or rewind that is what the files have. */
+export async function settleChanges(here: Installation, baseOfPrimary?: Settings): Promise<void> {
+  const changes = await readChanges(here);
+  if (changes.length === 0) return;
+  const agreed = Object.entries(baseOfPrimary ?? (await itemsOf(here, changes)));
+  const base = Object.entries((await readBase(here)) ?? {});
+  const isChanged = ([key]: readonly [string, string]): boolean => changes.includes(key);
+  await writeBase(
+    here,
+    Object.fromEntries([...base.filter((one) => !isChanged(one)), ...agreed.filter(isChanged)]),
+  );
+  await here.account.remove(changesFile(here.paths));
 }
 
 /** Resolves to whether the server must reload. */

@@ -8,10 +8,11 @@ import { Chore } from "./chore.js";
 import {
   type Configuration,
   haveChanged,
+  noteChanges,
   pathsOfItems,
   readBase,
+  readChanges,
   readConfiguration,
-  writeBase,
 } from "./configuration.js";
 import type { Settings } from "./contract.js";
 import { archivePaths, libraryPaths, type Needs, presentOf } from "./machine.js";
@@ -35,10 +36,12 @@ const SURVEY_PAUSE = 30;
 const FIRST_MS = 1000;
 /** Files may be installed at any time. */
 const LOOK_AGAIN_MS = 60_000;
-/** The standbys have taken a change over after this time. */
+/** Before a switchover, the standbys get so long to take a change over. One that needs longer differs afterwards, and the status says so. */
 const TAKEN_MS = 5000;
 
 export interface Profile extends Configuration {
+  /** The items that it had from the primary before it. */
+  readonly base: Settings;
   readonly needs: Needs;
   /** The files without which no server starts with these settings. Absent: the primary itself would not. */
   readonly startFiles?: readonly string[] | undefined;
@@ -116,12 +119,6 @@ export class ProfileWriter {
     await waitFor(published, { signal, limitMs: TAKEN_MS });
     const leftMs = (this.items?.sinceMs ?? -Infinity) + TAKEN_MS - clock.nowMs();
     if (leftMs > 0) await pause(clock, leftMs, signal);
-    // Otherwise, as a standby, it would keep the setting as its own when the next primary changes it.
-    if (this.items !== undefined && this.canBeTaken() && !signal.aborted)
-      await waitFor(
-        writeBase(this.server.here, this.items.all).catch(() => undefined),
-        { signal, limitMs: TAKEN_MS },
-      );
   }
 
   /** Asks the server nothing unless the files have changed, because it may not answer any more. */
@@ -135,7 +132,9 @@ export class ProfileWriter {
   private async write(signal: AbortSignal): Promise<void> {
     const [{ here }, ask] = [this.server, this.server.asker(signal)];
     if (this.digest === undefined) await pause(here.host.clock, FIRST_MS, signal);
-    const configuration = await readConfiguration(here, ask, this.items?.all ?? (await readBase(here)));
+    const earlier = [...Object.keys((await readBase(here)) ?? {}), ...(await readChanges(here))];
+    const configuration = await readConfiguration(here, ask, earlier);
+    const base = await noteChanges(here, configuration.items);
     const { commits, plugins, icu, ...slots } = (await ask<Facts>(FACTS))[0] as Facts;
     const found = await this.survey(commits, signal);
     const { needs, startFiles } = await this.look(
@@ -146,6 +145,7 @@ export class ProfileWriter {
     const profile: Profile = {
       ...configuration,
       ...slots,
+      base,
       needs,
       startFiles,
       icu: found.providers.includes("i") ? icu : undefined,
@@ -158,21 +158,9 @@ export class ProfileWriter {
     await here.account.write(join(here.paths.data, PROFILE_FILE), text);
     if (this.digest !== digestOf(text))
       [this.digest, this.changedAtMs] = [digestOf(text), here.host.clock.nowMs()];
-    await this.noteItems(configuration.items);
-  }
-
-  private async noteItems(all: Settings): Promise<void> {
-    const { here } = this.server;
-    const nowMs = here.host.clock.nowMs();
-    const base = await readBase(here);
-    const isNew = !isDeepStrictEqual(all, this.items?.all ?? base ?? all);
-    this.items = { all, sinceMs: isNew ? nowMs : (this.items?.sinceMs ?? -Infinity) };
-    const isTaken = this.canBeTaken() && nowMs - this.changedAtMs >= TAKEN_MS;
-    if (isTaken || base === undefined) await writeBase(here, all);
-  }
-
-  private canBeTaken(): boolean {
-    return Boolean(this.server.observer.last?.followers && this.looked?.startFiles);
+    const isNew = !isDeepStrictEqual(configuration.items, this.items?.all ?? base);
+    const sinceMs = isNew ? here.host.clock.nowMs() : (this.items?.sinceMs ?? -Infinity);
+    this.items = { all: configuration.items, sinceMs };
   }
 
   private async survey(commits: string, signal: AbortSignal): Promise<Survey> {

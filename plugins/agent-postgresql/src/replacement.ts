@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { type CopySource, defineEvent, eventReporter, lastWords } from "@systole/sdk";
 import type { Archive } from "./archive.js";
 import { BackgroundJob } from "./background-job.js";
+import { settleChanges } from "./configuration.js";
 import { canSpare, controlData, kept, spaceAt, timeStamp } from "./data-directory.js";
 import { setStartedAtBoot } from "./debian.js";
 import { identityOf, markComplete, markIncomplete, OWN_LABEL } from "./identity.js";
@@ -77,6 +78,7 @@ export class Replacement {
     }
     if (!(await job.ended(signal))) throw new Error(await this.failure("pg_basebackup", signal));
     await here.account.write(join(data, "standby.signal"), "");
+    await settleChanges(here);
     await markComplete(here);
     await endPlan(here);
   }
@@ -121,6 +123,7 @@ export class Replacement {
       if (isUnchanged && /connection/.test(output)) throw new Error(reason);
       return this.giveUp(reason);
     }
+    await settleChanges(here);
     // It is consistent only when it has applied the log up to the end of the rewind.
     await server.start(source, signal).catch(() => signal.throwIfAborted());
     const stall = new Stall(here);
