@@ -315,10 +315,14 @@ function asRoot(
   signal: AbortSignal,
   options: Omit<RunOptions, "isProtected"> = {},
 ): Promise<ProcessResult> {
-  return processes.run({ command, args, cwd: "/", timeoutMs: PROGRAM_MS, ...options }, signal);
+  const limits = { timeoutMs: PROGRAM_MS, maxOutputBytes: MAX_FILE_BYTES };
+  return processes.run({ command, args, cwd: "/", ...limits, ...options }, signal);
 }
 
 function outputOf(name: string, result: ProcessResult): string {
+  // Its middle has been replaced by a note.
+  if (Buffer.byteLength(result.stdout) > MAX_FILE_BYTES)
+    throw new Error(`the answer of ${name} is larger than ${MAX_FILE_BYTES / 2 ** 20} MiB`);
   if (result.exitCode === 0) return result.stdout.trim();
   throw new Error(
     `${name} ${result.timedOut ? "has not ended in time" : endingOf(result)}${quotedWords(result)}`,
