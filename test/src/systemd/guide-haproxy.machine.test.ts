@@ -148,6 +148,8 @@ systole sync web && systemctl reload haproxy && systole apply && systole ban web
     await alpha.must("systole keys rotate --all");
     await restore(charlie);
     await expect.poll(() => charlie.must("systole status --json"), PATIENCE).toContain("compare the keys");
+    // A test can restore a machine within deadtime, and alpha cannot read that it stops.
+    await expect.poll(() => alpha.must("systole status"), PATIENCE).toMatch(/charlie +dead/);
     expect(await guide.type("keys")).toContain("charlie has joined");
     await allHealthy();
   });
