@@ -6,6 +6,7 @@ import {
   type Configuration,
   differences,
   mergeItems,
+  otherFiles,
   readConfiguration,
   settleChanges,
 } from "./configuration.js";
@@ -67,8 +68,12 @@ export class Comparison {
     if (synchronizes) await dropSuperseded(ask, profile.failoverSlots);
     const hasMerged = await takeSettings(here, profile, signal);
     if (hasNewRole || hasMerged) await server.reload(signal);
-    const own = await readConfiguration(here, ask);
-    const other = differences(own, profile, observer.pendingSettings);
+    const own = await readConfiguration(here, ask, Object.keys(profile.items));
+    const other = [
+      ...differences(own, profile, observer.pendingSettings),
+      // Nobody should copy files with which the primary would not start.
+      ...(profile.startFiles === undefined ? [] : otherFiles(own.items, profile.items)),
+    ];
     this.found = [
       ...new Set([
         ...(await this.ofMachine(own, profile, signal)),

@@ -3,7 +3,7 @@ import { tmpdir, userInfo } from "node:os";
 import { NodeProcesses } from "@systole/core/node";
 import { expect, it, onTestFinished } from "vitest";
 import { alteredSettings, standbyRole, writeRole } from "./auto-conf.js";
-import { mergeItems, noteChanges, settleChanges, writeBase } from "./configuration.js";
+import { mergeItems, noteChanges, otherFiles, settleChanges, writeBase } from "./configuration.js";
 import { type Host, Installation, type Paths } from "./installation.js";
 
 const { signal } = new AbortController();
@@ -39,6 +39,27 @@ it("takes the primary's changes, keeps its own, and undoes what PostgreSQL canno
   expect(await alteredSettings(here)).toEqual({ ...settings, own: "2" });
   expect(readFileSync(`${data}/more.conf`, "utf8")).toBe("a = 1");
   expect(await writeRole(here, standbyRole(""))).toBe(false);
+});
+
+it.each([
+  { what: "it has changed itself", own: "work_mem = 26MB", primary: "work_mem = 25MB" },
+  { what: "both have changed", own: "work_mem = 26MB", primary: "work_mem = 27MB" },
+  { what: "is in another encoding", own: "work_mem = 25MB", primary: "# Gr\uFFFD\uFFFDe" },
+  { what: "it cannot read", own: "work_mem = 25MB", primary: "typo" },
+])("names a file that $what, until it is equal", async ({ own, primary }) => {
+  const { data, here } = newCopy();
+  async function namedAfterMerge(text: string) {
+    await mergeItems(here, { "./postgresql.conf": text }, signal);
+    const now = readFileSync(`${data}/postgresql.conf`, "utf8");
+    return otherFiles({ "./postgresql.conf": now }, { "./postgresql.conf": text });
+  }
+  await namedAfterMerge("work_mem = 25MB");
+  writeFileSync(`${data}/postgresql.conf`, own);
+
+  expect(await namedAfterMerge(primary)).toEqual([
+    "the primary's file postgresql.conf in the data directory",
+  ]);
+  expect([await namedAfterMerge(own), await namedAfterMerge("work_mem = 28MB")]).toEqual([[], []]);
 });
 
 it.each([

@@ -167,6 +167,14 @@ export function differences(
   ].filter((one) => one !== false);
 }
 
+/** After a merge: the files in which a standby does not follow its primary. As the primary it would give its own to the others. */
+export function otherFiles(own: Settings, ofPrimary: Settings): readonly string[] {
+  const names = Object.keys(ofPrimary)
+    .filter((key) => isFile(key) && own[key] !== ofPrimary[key])
+    .map((key) => key.slice("./".length));
+  return names.length === 0 ? [] : [`${listed("the primary's file", names)} in the data directory`];
+}
+
 const isInData = (key: string): boolean => !key.split("/").includes("..");
 /** A file in another encoding would be damaged. */
 const isText = (value = ""): boolean => !value.includes("\uFFFD");

@@ -307,6 +307,29 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       await healthy();
     });
 
+    // Debian's files are copied by `sync`.
+    if (!isDebian)
+      it("names a file that a standby no longer takes, also for a setting that clients do not notice", async () => {
+        const primary = await healthy();
+        const [standby] = others(primary);
+        const append = (machine: Machine, size: string) =>
+          sh(machine, `echo 'maintenance_work_mem = ${size}' >> ${fileOf("postgresql.conf")}`);
+        await append(standby, "70MB");
+        await expect
+          .poll(() => said(primary, "status"), SOON)
+          .toContain(`on ${standby.name} lacks the primary's file postgresql.conf`);
+        expect(await said(primary, "diff", "db")).not.toContain("equal");
+        await append(primary, "70MB");
+        await healthy();
+        await append(primary, "80MB");
+        await expect.poll(() => shown(standby, "maintenance_work_mem"), SOON).toBe("80MB");
+        // The way of the manual to a node's own size.
+        await sh(standby, `echo 'maintenance_work_mem = 90MB' > ${native.data}.conf`);
+        await sh(primary, `echo "include_if_exists '${native.data}.conf'" >> ${fileOf("postgresql.conf")}`);
+        await expect.poll(() => shown(standby, "maintenance_work_mem"), SOON).toBe("90MB");
+        await healthy();
+      });
+
     it("takes each setting along in switchovers that follow each other at once", async () => {
       await healthy();
       for (const value of ["11MB", "12MB", "13MB", "7MB"]) {

@@ -46,7 +46,8 @@ export async function diff(
 async function printComparison(comparison: Comparison, client: SyncClient, out: Output): Promise<void> {
   const { group = "", reference, compared, differences, unanswered, problems, isSynced } = comparison;
   const equal = compared.filter((node) => !differences.some((one) => one.node === node));
-  if (equal.length > 1) print(out, `${group}: the files are equal on ${equal.join(", ")}`);
+  const verdict = comparison.entries === 0 ? "there are no files to compare" : "the files are equal";
+  if (equal.length > 1) print(out, `${group}: ${verdict} on ${equal.join(", ")}`);
   if (compared.length === 1) print(out, `${group}: there is no node to compare ${reference} with`);
   for (const node of compared.filter((one) => !equal.includes(one))) {
     print(out, `${group}: ${reference} (-) and ${node} (+) differ`);

@@ -28,6 +28,8 @@ export interface Comparison {
   /** The node with which the others were compared: the serving one if it answers. */
   readonly reference: string;
   readonly compared: readonly string[];
+  /** How many files, links and directories the reference has. */
+  readonly entries: number;
   readonly differences: readonly FileDifference[];
   /** Nodes that could not be compared. */
   readonly unanswered: readonly { readonly node: string; readonly code: string; readonly reason: string }[];
@@ -134,6 +136,7 @@ export class SyncClient {
       isSynced,
       reference: reference?.node ?? this.self,
       compared,
+      entries: reference?.files.length ?? 0,
       differences,
       unanswered,
       problems,

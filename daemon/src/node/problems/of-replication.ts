@@ -75,7 +75,7 @@ export const REPLICATION_PROBLEMS = {
     matters:
       "as the primary it would not serve as the present one does, so it is promoted only as a last resort",
     advice:
-      "install or set that on {node} as on the primary; a slot needs only time, while its subscriber runs",
+      "make {node} and the primary equal in that; a former primary may have the newer setting, and a missing slot comes by itself while its subscriber runs",
     meaning:
       "A standby [compares itself](guides/postgresql.md#settings-and-extensions) with its primary all the time.",
     ofCluster: true,
