@@ -31,7 +31,8 @@ const FIGURES_MS = 2000;
 const LONGEST_SENTENCE = 400;
 
 function shortened(_key: string, value: unknown): unknown {
-  return typeof value === "string" ? value.slice(0, LONGEST_SENTENCE) : value;
+  const isLong = typeof value === "string" && value.length > LONGEST_SENTENCE;
+  return isLong ? `${value.slice(0, LONGEST_SENTENCE - 3)}...` : value;
 }
 
 export class ClusterFacts {
