@@ -165,6 +165,20 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await passesCheck();
   });
 
+  it("waits for the copy of an edit, and restarts nothing if that fails", LONG, async () => {
+    const [first, file] = [primary(), "/etc/postgresql/15/main/postgresql.conf"];
+    const servers = () => native.lab.nodes.map((machine) => native.serverOf(machine)[0]);
+    const [before, included] = [servers(), `${native.data}.conf`];
+    await sh(first, `echo shared_buffers = 24MB > ${included}; echo "include '${included}'" >> ${file}`);
+    expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*not on all standbys/);
+    expect(servers()).toEqual(before);
+    await sh(first, `sed -i '$s/.*/shared_buffers = 24MB/' ${file}; rm ${included}`);
+    await systole("restart", "db");
+    for (const machine of native.lab.nodes)
+      expect(await native.sql(machine, "show shared_buffers")).toBe("24MB");
+    await passesCheck();
+  });
+
   // PostgreSQL itself would go on with the other family.
   it.each(["0.0.0.0", "127.0.0.1", "::1"])(
     "fails a standby whose port is taken on %s",

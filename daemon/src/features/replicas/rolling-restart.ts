@@ -25,6 +25,7 @@ import {
 } from "../../node/status/replication.js";
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
 import { hasOpenJob, whyLocked } from "../jobs/index.js";
+import { loadAwaitCopy } from "../sync/index.js";
 import type { Order } from "./replica-service.js";
 import { TestAnswer } from "./test-service.js";
 
@@ -70,9 +71,9 @@ export async function restartCopies(
   if (before === undefined) return proceed();
   const { group, primary } = before;
   const node = operation.node?.toLowerCase() ?? (running.length === 1 ? running[0]?.node : undefined);
+  const signal = timeLimit(context.machine.clock, operation.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   if (node !== undefined)
     return inSteps(async () => {
-      const signal = timeLimit(context.machine.clock, operation.timeoutMs ?? DEFAULT_TIMEOUT_MS);
       if (node === primary) await testPrimary(node, before, context);
       const answer = await proceed();
       if (!answer.ok) return answer;
@@ -83,6 +84,11 @@ export async function restartCopies(
   return inSteps(async (begin) => {
     // The standbys take no settings that the primary refuses, so their restart would prove nothing.
     await testPrimary(primary, before, context);
+    const notCopied = await (await loadAwaitCopy()).whyNotCopied(group, primary, context, signal);
+    if (notCopied !== undefined)
+      throw new StepFailure(
+        `the files of ${group} are not on all standbys: ${notCopied}; \`systole diff ${group}\` compares them`,
+      );
     const { directories } = context;
     const busy = hasOpenJob(context.machine.files, directories.state)
       ? await whyLocked(context.machine, directories.run, { mends: true })
@@ -96,7 +102,7 @@ export async function restartCopies(
       );
     begin();
     underWay(context).add(group);
-    return new RollingRestart(operation, before, context)
+    return new RollingRestart(operation, before, context, signal)
       .run()
       .finally(() => underWay(context).delete(group));
   });
@@ -143,7 +149,6 @@ function problemOfCopy(
 
 class RollingRestart {
   private readonly timeoutMs: number;
-  private readonly signal: AbortSignal;
   /** Some copy has said that it needs a restart. */
   private wasNeeded = false;
   private restartedInPlace: string | undefined;
@@ -152,9 +157,9 @@ class RollingRestart {
     private readonly operation: Restart,
     private readonly before: Replication,
     private readonly context: DaemonContext,
+    private readonly signal: AbortSignal,
   ) {
     this.timeoutMs = operation.timeoutMs ?? DEFAULT_TIMEOUT_MS;
-    this.signal = timeLimit(context.machine.clock, this.timeoutMs);
   }
 
   async run(): Promise<Answer> {

@@ -69,6 +69,8 @@ export class GroupSync {
   /** Of the last comparison, one for each peer. */
   private differences: readonly string[] = [];
   private restlessLooks = 0;
+  /** The fingerprint of the files whose automatic copy has last ended, well or not. */
+  private tried: string | undefined;
   /** At the last look. */
   private hasServed = false;
   /** When to ask next whether the service has loaded this version. */
@@ -104,6 +106,12 @@ export class GroupSync {
     } finally {
       this.wasInStep &&= serves;
     }
+  }
+
+  /** Whether `watch` has yet to copy the files that have this fingerprint. */
+  isCopying(fingerprint: string): boolean {
+    const isWatched = this.init.service().copy !== "manual" && !this.keepsFiles() && this.init.serves();
+    return isWatched && fingerprint !== this.tried;
   }
 
   /** Stands for a call of `watch` in a calm cluster, if that would only count the look. Returns whether it does. */
@@ -228,7 +236,7 @@ export class GroupSync {
     // A configuration must not reach the peers before the certificate that it names.
     const isWaiting = !isNew && this.unproven !== undefined;
     if (service.follow === true && !isWaiting && (await this.init.includeNewPaths())) return;
-    await this.round("auto", files);
+    await this.round("auto", files).finally(() => (this.tried = fingerprint));
     const looksLeft = this.unproven === undefined ? MAX_IDLE_LOOKS : UNPROVEN_LOOKS;
     if (this.problem === undefined) this.last = { situation, pauseLooks: 0, looksLeft };
   }

@@ -20,6 +20,7 @@ export const sync: Feature = {
 
 export { KEEPS_FILES } from "./settings.js";
 export type { Comparison } from "./differing-files.js";
+export const loadAwaitCopy = () => import("./await-copy.js");
 export const loadFirstCopy = () => import("./first-copy.js");
 export const loadFoundFiles = () => import("./found-files.js");
 export const loadComparison = () => import("./differing-files.js");

@@ -69,8 +69,13 @@ export const Groups = v.array(
 );
 export type Groups = v.InferOutput<typeof Groups>;
 
-/** `problem`: why the node's last copy has failed. */
-export const Listing = v.object({ files: v.optional(FileList), problem: v.optional(v.string()) });
+export const Listing = v.object({
+  files: v.optional(FileList),
+  /** Why the node's last copy has failed. */
+  problem: v.optional(v.string()),
+  /** With `isSyncedOnly`: an automatic copy of these files is due or under way. */
+  isCopying: v.optional(v.boolean()),
+});
 export const FileContents = v.array(
   v.union([v.object({ text: v.string() }), v.object({ withheld: v.string() })]),
 );

@@ -148,8 +148,12 @@ class SyncTask implements DaemonTask {
       const files = await (group === undefined
         ? this.scanner.follow(paths, signal)
         : this.list(group, signal, isSyncedOnly));
-      const problem = (await this.groups.get(group ?? ""))?.problem;
-      return { problem, ...(fingerprintOf(files) !== unless && { files }) };
+      const [sync, fingerprint] = [await this.groups.get(group ?? ""), fingerprintOf(files)];
+      return {
+        problem: sync?.problem,
+        ...(isSyncedOnly && sync?.isCopying(fingerprint) && { isCopying: true }),
+        ...(fingerprint !== unless && { files }),
+      };
     }
     return (await this.syncOf(question.group)).answer(question, from);
   }
