@@ -56,9 +56,7 @@ it.each([
   await namedAfterMerge("work_mem = 25MB");
   writeFileSync(`${data}/postgresql.conf`, own);
 
-  expect(await namedAfterMerge(primary)).toEqual([
-    "the primary's file postgresql.conf in the data directory",
-  ]);
+  expect(await namedAfterMerge(primary)).toEqual(["the primary's version of the file postgresql.conf"]);
   expect([await namedAfterMerge(own), await namedAfterMerge("work_mem = 28MB")]).toEqual([[], []]);
 });
 

@@ -172,7 +172,7 @@ export function otherFiles(own: Settings, ofPrimary: Settings): readonly string[
   const names = Object.keys(ofPrimary)
     .filter((key) => isFile(key) && own[key] !== ofPrimary[key])
     .map((key) => key.slice("./".length));
-  return names.length === 0 ? [] : [`${listed("the primary's file", names)} in the data directory`];
+  return names.length === 0 ? [] : [`the primary's version of ${listed("the file", names)}`];
 }
 
 const isInData = (key: string): boolean => !key.split("/").includes("..");

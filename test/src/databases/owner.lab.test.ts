@@ -317,7 +317,7 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
         await append(standby, "70MB");
         await expect
           .poll(() => said(primary, "status"), SOON)
-          .toContain(`on ${standby.name} lacks the primary's file postgresql.conf`);
+          .toContain(`on ${standby.name} lacks the primary's version of the file postgresql.conf`);
         expect(await said(primary, "diff", "db")).not.toContain("equal");
         await append(primary, "70MB");
         await healthy();
