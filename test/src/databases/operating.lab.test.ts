@@ -4,7 +4,7 @@ import { findingsOf, resultOf } from "../lab-kit/cluster-commands.js";
 import { sendSignal } from "../lab-kit/host.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { editConfiguration, joinCluster } from "../lab-kit/init-and-join.js";
-import { THREE, TWO } from "../lab-kit/machine-files.js";
+import { THREE, TWO, YAML_FILE } from "../lab-kit/machine-files.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { ADDRESS, type Machine, sh } from "./database.js";
 import { DISK, NativeLab, type NativeOptions } from "./native-lab.js";
@@ -176,6 +176,21 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await systole("restart", "db");
     for (const machine of native.lab.nodes)
       expect(await native.sql(machine, "show shared_buffers")).toBe("24MB");
+    await passesCheck();
+  });
+
+  it("restarts nothing while an edit awaits a manual copy", LONG, async () => {
+    const useCopy = async (copy: string) => {
+      await native.lab.node("alpha").shell(`sed -i 's/copy: [a-z]*/copy: ${copy}/' ${YAML_FILE}`);
+      await systole("apply");
+    };
+    await useCopy("manual");
+    await sh(primary(), "echo shared_buffers = 32MB >> /etc/postgresql/15/main/postgresql.conf");
+    expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*postgresql\.conf/);
+    await systole("sync", "db");
+    await systole("restart", "db");
+    expect(await native.sql(primary(), "show shared_buffers")).toBe("32MB");
+    await useCopy("auto");
     await passesCheck();
   });
 

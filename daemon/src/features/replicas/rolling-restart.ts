@@ -84,10 +84,12 @@ export async function restartCopies(
   return inSteps(async (begin) => {
     // The standbys take no settings that the primary refuses, so their restart would prove nothing.
     await testPrimary(primary, before, context);
-    const notCopied = await (await loadAwaitCopy()).whyNotCopied(group, primary, context, signal);
+    const standbys = running.flatMap((copy) => (copy.node === primary ? [] : copy.node));
+    const { whyNotCopied } = await loadAwaitCopy();
+    const notCopied = await whyNotCopied(group, [primary, ...standbys], context, signal);
     if (notCopied !== undefined)
       throw new StepFailure(
-        `the files of ${group} are not on all standbys: ${notCopied}; \`systole diff ${group}\` compares them`,
+        `the files of ${group} are not on all standbys: ${notCopied}; \`systole diff ${group}\` compares them, and \`systole sync ${group}\` copies them now`,
       );
     const { directories } = context;
     const busy = hasOpenJob(context.machine.files, directories.state)

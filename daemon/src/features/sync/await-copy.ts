@@ -1,27 +1,52 @@
-// Waits for the automatic copy of a group's files, before a step that needs them on the other nodes.
+// Whether the files of a group have been copied, before a step that needs them on the other nodes.
+import type { InferOutput } from "valibot";
 import { pause } from "../../kit/time.js";
-import { checked } from "../../node/control/call-answers.js";
+import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { fingerprintOf } from "./file-list.js";
-import { Listing, type Question } from "./sync-calls.js";
+import { fingerprintOf, isInScope, type FileList, type Scope } from "./file-list.js";
+import { changedNames } from "./group-files.js";
+import { Listing, namedReason, type Question } from "./sync-calls.js";
+
+type List = (node: string, unless?: string) => Promise<NodeAnswer<InferOutput<typeof Listing>>>;
 
 const ASK_EVERY_MS = 500;
 
-/** Resolves to why the changes on the serving `node` have not reached the others, if they should have. */
+/** Resolves to why the `others` lack the files of the serving node. It waits for an automatic copy. */
 export async function whyNotCopied(
   group: string,
-  node: string,
+  [serving, ...others]: readonly [string, ...string[]],
   { model, call, machine }: DaemonContext,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  if (!model().sync?.some((one) => one.group === group && one.copy === "auto")) return undefined;
-  for (let unless: string | undefined; ; await pause(machine.clock, ASK_EVERY_MS)) {
-    const question: Question = { ask: "list", group, paths: [], unless, isSyncedOnly: true };
-    const answer = checked(await call(node, "sync", question), Listing);
-    if (!answer.ok) return `${node}: ${answer.reason}`;
-    const { files, problem, isCopying } = answer.value;
+  const rule = model().sync?.find((one) => one.group === group);
+  if (rule === undefined) return undefined;
+  const question: Question = { ask: "list", group, paths: [], isSyncedOnly: true };
+  const list: List = async (node, unless) =>
+    checked(await call(node, "sync", { ...question, unless }), Listing);
+  for (let known: string | undefined; ; await pause(machine.clock, ASK_EVERY_MS)) {
+    const own = await list(serving, known);
+    if (!own.ok) return namedReason(own);
+    const { files, problem, isCopying } = own.value;
+    if (rule.copy === "manual") return firstDifference(files ?? [], others, rule, list);
     if (!isCopying) return problem;
     if (signal.aborted) return problem ?? "the copy is still under way";
-    if (files !== undefined) unless = fingerprintOf(files);
+    if (files !== undefined) known = fingerprintOf(files);
   }
+}
+
+async function firstDifference(
+  files: FileList,
+  nodes: readonly string[],
+  scope: Scope,
+  list: List,
+): Promise<string | undefined> {
+  // An older node also lists the files that its agents name.
+  const synced = (all: FileList): FileList => all.filter(({ path }) => isInScope(path, scope));
+  for (const node of nodes) {
+    const other = await list(node, fingerprintOf(files));
+    if (!other.ok) return namedReason(other);
+    const names = changedNames(synced(other.value.files ?? files), synced(files));
+    if (names !== "") return `${node} differs in ${names}`;
+  }
+  return undefined;
 }
