@@ -61,6 +61,12 @@ describeInLab("commands in a cloud", () => {
     expect((await lab.run("alpha", "status")).stdout).not.toContain("systole cleanup");
     await lab.systole("alpha", "clear", "web");
     state.failures = 0;
+    // An obstacle outlasts its cause by two seconds, and a drill is refused until then.
+    await lab.until(
+      "the obstacle to end by itself",
+      async () => (await lab.status("alpha"))?.alerts?.every(({ name }) => name !== "cannot-serve"),
+      15_000,
+    );
     await lab.systole("alpha", "drill");
   });
 
