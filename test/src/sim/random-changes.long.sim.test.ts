@@ -5,7 +5,8 @@ import { random } from "./random-faults.js";
 import { SimulatedCluster } from "./simulated-cluster.js";
 import { firstSeeds, seeds } from "../seeds.js";
 
-const SEEDS = seeds(firstSeeds(8));
+// With the last seed, two nodes are still leaving when the changes end.
+const SEEDS = seeds([...firstSeeds(8), 467362869]);
 const CHANGES = 15;
 const NODES = ["alpha", "bravo", "charlie"];
 const FORMER = " (as it was)";
@@ -76,8 +77,9 @@ class Life {
 
   /** Waits until the cluster should have settled, and returns everything that was wrong. */
   settle(): readonly string[] {
-    for (const name of NODES) if (!this.cluster.node(name).alive) this.begin(name);
-    this.run(LONG_MS);
+    this.runAll();
+    // A node that was still leaving could not be started the first time.
+    if (NODES.some((name) => !this.cluster.node(name).alive)) this.runAll();
     const found = [...this.cluster.nodes.values()].flatMap(({ running }) => [...running]);
     const wanted = this.version.groups.flatMap(({ resources }) => resources.map(({ name }) => name));
     const unrest = NODES.map((name) => this.cluster.view(name)).filter(({ stable }) => !stable);
@@ -87,6 +89,11 @@ class Life {
       ...found.filter((name) => !wanted.includes(name)).map((name) => `${name} runs still`),
       ...unrest.map(({ why }) => why),
     ];
+  }
+
+  private runAll(): void {
+    for (const name of NODES) if (!this.cluster.node(name).alive) this.begin(name);
+    this.run(LONG_MS);
   }
 
   private mishap(): void {
