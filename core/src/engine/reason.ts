@@ -3,7 +3,7 @@ import type { GroupCause } from "../ports/index.js";
 
 export interface Reason {
   readonly cause: GroupCause;
-  /** Names of the nodes and groups that are involved. */
+  /** Names of the nodes and groups that are involved. With the cause `failed`, the first is the node of the failure. */
   readonly about: readonly string[];
   readonly text: string;
 }
@@ -17,7 +17,7 @@ export function cannotServe(node: string, obstacle: string): Reason {
   return because("failed", [node], `${node} cannot serve it: ${obstacle}`);
 }
 
-/** The cause is that of the first reason. */
+/** The cause and the first names are those of the first reason. */
 export function joined(text: string, first: Reason, ...others: readonly (Reason | undefined)[]): Reason {
   const about = [first, ...others].flatMap((one) => one?.about ?? []);
   return { cause: first.cause, about: [...new Set(about)], text };

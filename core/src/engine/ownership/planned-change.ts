@@ -316,7 +316,7 @@ function isSound(
 
 /** Whether the reason of a claim says that the group does not work on `node`. */
 export function isEmergency({ cause, about }: Reason, node: string): boolean {
-  if (cause === "failed") return about.includes(node);
+  if (cause === "failed") return about[0] === node;
   return ["pings", "unheard", "partition-healed", "isolation", "fencing"].includes(cause);
 }
 

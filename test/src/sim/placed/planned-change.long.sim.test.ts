@@ -227,6 +227,18 @@ describe("a planned change", () => {
     expect([stage.steps().filter((one) => one.startsWith("alpha")), stage.idle()]).toEqual([[], []]);
   });
 
+  it.each(cells(LOSSLESS).filter(([, , { serves }]) => serves.includes("nginx")))(
+    "interrupts nothing if the new node cannot prepare the service: %s, %s",
+    (_name, act, layout, perform) => {
+      const stage = started(layout);
+      stage.cluster.failures.set("bravo nginx warm", { ok: false, kind: "not-here", reason: "bad file" });
+      perform(stage);
+      stage.cluster.run(SETTLE_MS);
+      expect(stage.cluster.holders("ip")).toEqual([act === "move" ? "alpha" : "charlie"]);
+      expect([...stage.missed, ...stage.idle(), ...stage.cuts(), ...stage.complaints.list()]).toEqual([]);
+    },
+  );
+
   it("leaves the clients where they are if the service fails on the new node after it was prepared", () => {
     const stage = started(LOSSLESS["one group"]);
     stage.cluster.failures.set("bravo nginx start", {
