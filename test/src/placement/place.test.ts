@@ -139,6 +139,22 @@ describe("names and sites", () => {
   });
 });
 
+describe("a move that cannot be carried out", () => {
+  it.each<readonly [string, Partial<Situation>]>([
+    ["is lost", { nodes: { alpha: "online", bravo: "lost", charlie: "online" } }],
+    ["is in standby", { nodes: { alpha: "online", bravo: "standby", charlie: "online" } }],
+    ["has failed", { failures: ["web bravo 3"] }],
+    ["is forbidden by a constraint", { constraints: [{ kind: "apart", names: ["db", "web"] }] }],
+  ])("does not send the group to a third node: its node %s", (_why, obstacle) => {
+    const others = { batch: { never: ["bravo", "charlie"] }, db: { never: ["alpha", "charlie"] } };
+    for (const web of [{}, { prefer: ["charlie"], failback: "manual" as const }]) {
+      const runs = ["web alpha", "batch alpha"];
+      const placement = placed({ groups: { ...others, web }, runs, moves: ["web bravo"], ...obstacle });
+      expect(where(placement, "web")).toBe("alpha");
+    }
+  });
+});
+
 describe("the reason of a placement", () => {
   it("says why a group runs on its node", () => {
     const groups = { web: { prefer: ["alpha", "bravo"], stickiness: 500 } };

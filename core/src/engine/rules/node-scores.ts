@@ -42,7 +42,7 @@ export function locationOf(group: PlacementGroup, situation: Situation, ignored?
   const againAtMs = holdBack(scores, group, situation);
   for (const node of new Set(situation.runningOf(group.name).map(({ node }) => node))) {
     const score = scores.get(node);
-    if (score !== undefined) scores.set(node, plus(score, stayingIn(group, situation, lastResort)));
+    if (score !== undefined) scores.set(node, plus(score, stayingIn(group, lastResort)));
   }
   return { scores: favouringMusts(scores), againAtMs };
 }
@@ -141,9 +141,7 @@ function withWishes(
   }, score);
 }
 
-/** A move that an operator requested overrides stickiness. */
-function stayingIn(group: PlacementGroup, { wishes }: Situation, lastResort: boolean): number {
-  if (wishes.some((wish) => wish.kind === "move" && wish.group === group.name)) return 0;
+function stayingIn(group: PlacementGroup, lastResort: boolean): number {
   if (group.failback === "manual" || lastResort) return MANUAL_STICKINESS;
   const { stickiness, resources } = group;
   return stickiness === undefined
@@ -201,7 +199,7 @@ export function partOf(score: number, factor: number): number {
 }
 
 export const NO_SCORE: NodeScore = { score: 0, rest: 0 };
-/** The node of an operator's move. It also wins among the nodes that a constraint has made mandatory, such as all those with a copy of a clone. */
+/** The node of an operator's move. It also wins among the nodes that stickiness or a constraint has made mandatory, such as all those with a copy of a clone. */
 const MOVED: NodeScore = { score: MUST_SCORE, rest: 10 * MUST_SCORE };
 
 /** Returns `one` plus `part` times `added`. `barred`: why `added` excludes the node; the reason of `one` takes precedence. */
