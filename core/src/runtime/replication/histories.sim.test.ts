@@ -32,6 +32,19 @@ it("fails over while a standby is in maintenance", async () => {
   expect(await cluster.serves(15_000)).toBe(true);
 });
 
+it.each([
+  ["demote", "bravo"],
+  ["stop", "bravo"],
+  ["stop", "charlie"],
+] as const)("carries out a %s that is ordered although %s is in maintenance", async (action, name) => {
+  const { cluster, time } = await open("three nodes");
+  cluster.node(name).isMaintained = true;
+  let isDone = false;
+  order(cluster.node(name), action, () => (isDone = true));
+  await time.run(15_000);
+  expect(isDone).toBe(true);
+});
+
 it("does not wait until another standby has applied its log", async () => {
   const { cluster, time, bravo, charlie } = await open("three nodes");
   charlie.server.isHeldUp = true;

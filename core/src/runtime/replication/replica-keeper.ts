@@ -47,6 +47,8 @@ export class ReplicaKeeper {
   report: Report | undefined;
   private wish: Facts["wish"] | undefined;
   private isUrgent = false;
+  /** The calls of `stopsUntil` that are under way. */
+  private stops = 0;
   private note: Note | undefined;
   private readonly disk: NoteDisk;
   private copy: CopyState = { server: "silent" };
@@ -120,6 +122,12 @@ export class ReplicaKeeper {
     );
   }
 
+  /** As `until`, for a demotion or a stop. Placement orders these in maintenance only if it does not hold, as when the node is isolated or leaves. */
+  async stopsUntil(...wait: Parameters<ReplicaKeeper["until"]>): Promise<boolean> {
+    this.stops += 1;
+    return this.until(...wait).finally(() => (this.stops -= 1));
+  }
+
   /** Leaves the server as it is. */
   async close(): Promise<void> {
     this.closing.abort();
@@ -169,6 +177,7 @@ export class ReplicaKeeper {
     const isUrgent = this.isUrgent || ofCluster.isIsolated;
     return {
       ...ofCluster,
+      isMaintained: ofCluster.isMaintained && this.stops === 0,
       note,
       cannotSave: this.disk.isFailing(),
       copy: this.copy,

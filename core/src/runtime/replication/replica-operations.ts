@@ -44,7 +44,7 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
       keeper.want("standby");
       return resultOf(
         keeper,
-        await keeper.until(
+        await keeper.stopsUntil(
           // The seals keep a server that cannot be stopped from acknowledging writes.
           ({ copy: { isPrimary, server } }, { state }) =>
             isPrimary !== true || server === "stopped" || server === "unmanaged" || state === "failed",
@@ -66,7 +66,7 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
       keeper.want("stopped", urgent);
       return resultOf(
         keeper,
-        await keeper.until((_facts, { state }, isIdle) => isIdle && state === "stopped", signal),
+        await keeper.stopsUntil((_facts, { state }, isIdle) => isIdle && state === "stopped", signal),
       );
     },
   };
