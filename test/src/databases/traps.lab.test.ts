@@ -89,6 +89,32 @@ describeInLab("PostgreSQL", () => {
       expect(copies()).toEqual(before);
     });
 
+    it("serves again after a cut of all nodes, although the node of the primary is in maintenance", async () => {
+      const { name } = await expectWhole();
+      await native.lab.systole(name, "node", "maintenance", name);
+      const cuts = native.lab.names.map((node) => ({ kind: "isolate", node }) as const);
+      for (const cut of cuts) await native.lab.inject(cut);
+      await native.until("no primary", () => native.primary() === undefined);
+      await pause(3000);
+      for (const cut of cuts) await native.lab.end(cut);
+      await native.writesAgain();
+      expect(await native.lostRows()).toEqual([]);
+      await native.lab.systole(name, "node", "online", name);
+      await expectWhole();
+    });
+
+    it.each(["primary", "standby"])("stops a %s with its daemon, also in maintenance", async (role) => {
+      const primary = await expectWhole();
+      const machine = role === "primary" ? primary : other(primary);
+      await native.lab.systole(machine.name, "node", "maintenance", machine.name);
+      await native.lab.systole(machine.name, "stop");
+      expect(native.serverOf(machine)).toEqual([]);
+      await native.writesAgain();
+      await native.lab.systole(other(machine).name, "node", "online", machine.name);
+      await native.lab.start([machine.name]);
+      await expectWhole();
+    });
+
     it("puts its settings back after ALTER SYSTEM", async () => {
       const primary = await expectWhole();
       await set(primary, "synchronous_standby_names = ''");

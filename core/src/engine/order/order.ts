@@ -23,7 +23,7 @@ export class Order {
     readonly world: World,
     /** The rules of placement; its state of running groups is not used. */
     readonly situation: Situation,
-    private readonly record: ClusterRecord,
+    readonly record: ClusterRecord,
   ) {
     this.claimsOf = indexOf(groups, (group) => [nameOf(group)]);
     this.promotionsOf = indexOf(groups, ({ spec }) => [promotedBy(spec.key) ?? ""]);

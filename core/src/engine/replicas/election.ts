@@ -12,6 +12,7 @@ import type { GroupClaim } from "../ownership/group-claim.js";
 import { peerOf, reportOn, type World } from "../ownership/world.js";
 import { because, type Reason } from "../reason.js";
 import { isMust } from "../rules/dependencies.js";
+import { isNeverPromoted } from "../settings/record-applier.js";
 import type { Calls } from "./calls.js";
 import type { Notifications } from "./notifications.js";
 
@@ -49,9 +50,9 @@ export class Elections {
     for (const survey of this.surveys.values()) if (order.world.nowMs >= survey.untilMs) this.close(survey);
     for (const group of new Set(order.groups.flatMap(({ spec }) => promotedBy(spec.key) ?? []))) {
       const promotions = order.promotionsOf(group);
-      const holders = promotions.flatMap(({ claim: { owner = "" } }) =>
-        (scores.get(owner)?.[group] ?? -1) < 0 ? [] : [owner],
-      );
+      const holders = promotions
+        .filter((one) => !isNeverPromoted(one, order.groups, order.world, order.record))
+        .flatMap(({ claim: { owner = "" } }) => ((scores.get(owner)?.[group] ?? -1) < 0 ? [] : [owner]));
       if (holders.length === promotions.length) {
         this.endSurvey(group);
         this.lastHolders.set(group, holders);

@@ -26,6 +26,7 @@ import {
   type PlacementState,
   type RunningInstance,
 } from "../rules/situation.js";
+import { isNeverPromoted } from "../settings/record-applier.js";
 
 export interface Known {
   readonly rules: PlacementRules;
@@ -42,7 +43,9 @@ export interface Known {
 /** Only a coordinator calls this, and a coordinator has quorum. */
 export function stateOf(known: Known): PlacementState {
   const { rules, groups, world, record, readySinceMs, scores } = known;
-  const promotions = groups.filter(({ spec }) => promotedBy(spec.key) !== undefined);
+  const promotions = groups
+    .filter(({ spec }) => promotedBy(spec.key) !== undefined)
+    .filter((one) => !isNeverPromoted(one, groups, world, record));
   const running: RunningInstance[] = [];
   const failures: FailureRecord[] = [];
   const obstacles: Obstacle[] = [];

@@ -3,6 +3,7 @@
 import type { ClusterRecord } from "../../ports/index.js";
 import { promotedBy } from "../ownership/copy-claims.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
+import { reportOn, type World } from "../ownership/world.js";
 import { because, type Reason } from "../reason.js";
 import { removalsOf } from "../record/change-record.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
@@ -21,6 +22,24 @@ export function newOwnerWaits(
 ): boolean {
   if (modes[self] !== "maintenance" || maintenance === "cluster") return false;
   return claim.owner !== undefined && claim.owner !== self && !maintenance.includes(spec.copyOf ?? spec.key);
+}
+
+/**
+ * A node in maintenance promotes nothing. So it gives up a promotion when its copy runs in the other role, as after a loss of the quorum. That does not
+ * hold for a copy that is stopped, or a group in maintenance: an operator may be working on the data.
+ */
+export function isNeverPromoted(
+  promotion: GroupClaim,
+  groups: readonly GroupClaim[],
+  world: World,
+  { modes, maintenance }: ClusterRecord,
+): boolean {
+  const [name = "", node = ""] = [promotedBy(promotion.spec.key), promotion.claim.owner];
+  if (modes[node] !== "maintenance" || maintenance === "cluster" || maintenance.includes(name)) return false;
+  const stateOf = (group: GroupClaim): string => reportOn(group, node, world)?.state ?? "";
+  const copy = groups.find(({ spec }) => spec.copyOf === name && spec.home === node);
+  const isRunning = copy !== undefined && stateOf(copy) === "started";
+  return isRunning && ["starting", "stopped"].includes(stateOf(promotion));
 }
 
 type OwnRunners = readonly Pick<GroupClaim, "runner">[];

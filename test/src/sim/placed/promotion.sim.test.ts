@@ -75,3 +75,47 @@ describe("a promotable group", () => {
     apart.until(() => apart.stable() && apart.holders("web").join() === "charlie", 5000, "web runs again");
   });
 });
+
+describe("a primary whose node is in maintenance", () => {
+  beforeEach(() => {
+    const change = { kind: "mode", node: "alpha", mode: "maintenance" } as const;
+    cluster.ask("bravo", { kind: "record", change });
+    cluster.until(() => cluster.view("alpha").record?.modes["alpha"] === "maintenance", 5000, "maintenance");
+    cluster.run(500);
+  });
+
+  const run = (ms: number): void => cluster.run(ms, () => expect(promoted().length).toBeLessThan(2));
+
+  it.each([300, 700, 900, 1500, 5000])("has a successor if a cut of all nodes for %i ms demotes it", (ms) => {
+    for (const name of NODES) cluster.isolate(name);
+    run(ms);
+    cluster.heal();
+    run(10_000);
+    expect(promoted()).toHaveLength(1);
+    expect(cluster.holders("address")).toEqual(promoted());
+  });
+
+  it("is left as it is when it is stopped by hand", () => {
+    cluster.node("alpha").running.delete("db");
+    run(10_000);
+    expect([promoted(), cluster.holders("address")]).toEqual([[], ["alpha"]]);
+  });
+
+  it("has no successor if it is stopped by hand, and its daemon is killed and started at once", () => {
+    cluster.node("alpha").running.delete("db");
+    cluster.kill("alpha");
+    cluster.start("alpha");
+    run(10_000);
+    expect(promoted()).toEqual([]);
+  });
+
+  it("stays when its daemon is killed and started at once", () => {
+    cluster.kill("alpha");
+    cluster.start("alpha");
+    run(10_000);
+    expect([promoted(), cluster.operations.filter((one) => / (demote|promote) /.test(one))]).toEqual([
+      ["alpha"],
+      ["alpha promote db"],
+    ]);
+  });
+});
