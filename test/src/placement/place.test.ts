@@ -155,6 +155,25 @@ describe("a move that cannot be carried out", () => {
   });
 });
 
+describe("a group that must run with two others", () => {
+  it.each([
+    ["a", "z"],
+    ["z", "a"],
+  ])("keeps %s from a node on which %s cannot run", (first, proxy) => {
+    for (const role of [undefined, "promoted"] as const) {
+      const leader = { prefer: ["alpha", "bravo"], ...(role && { promotable: { promoted: 1 } }) };
+      const groups = { [first]: leader, [proxy]: { clone: {} }, web: {} };
+      const constraints = [
+        { kind: "together" as const, names: [first, "web"] as const, ...(role && { role }) },
+        { kind: "together" as const, names: [proxy, "web"] as const },
+      ];
+      const promotion = ["alpha", "bravo", "charlie"].map((node) => ({ group: first, node, score: 10 }));
+      const placement = placed({ groups, constraints, failures: [`${proxy} alpha 3`] }, { promotion });
+      expect(where(placement, "web")).toBe("bravo");
+    }
+  });
+});
+
 describe("the reason of a placement", () => {
   it("says why a group runs on its node", () => {
     const groups = { web: { prefer: ["alpha", "bravo"], stickiness: 500 } };

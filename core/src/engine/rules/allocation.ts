@@ -54,7 +54,16 @@ export class Allocation {
         const musts = this.colocationsTo(name).filter(
           (colocation) => colocation.kind === "together" && isMust(colocation),
         );
-        return musts.length < 2 ? own : excluding(own, this.bound(own, musts, forPromotion));
+        if (musts.length < 2) return own;
+        // It also keeps the earlier ones from the nodes on which a later one cannot run.
+        const later = musts
+          .filter((one) => one.by === undefined && (one.forPromotion === true) === forPromotion)
+          .map(({ names }) => this.groupNamed(names[0]))
+          .filter((one) => !this.done.has(one.name) && heldBack(one, situation) === undefined);
+        return later.reduce(
+          (scores, one) => excluding(scores, this.locationOf(one).scores),
+          excluding(own, this.bound(own, musts, forPromotion)),
+        );
       },
       isHeld: (name) => heldBack(this.groupNamed(name), situation) !== undefined,
     });
