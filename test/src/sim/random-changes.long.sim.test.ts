@@ -50,6 +50,8 @@ function changed({ groups }: Version, next: () => number, fresh: () => string): 
 
 class Life {
   private readonly complaints = new Set<string>();
+  /** Nodes that were told to stop, and not started since. */
+  private readonly stopped = new Set<string>();
   private readonly cluster: SimulatedCluster;
   private readonly next: () => number;
   private version: Version = {
@@ -77,22 +79,25 @@ class Life {
 
   /** Waits until the cluster should have settled, and returns everything that was wrong. */
   settle(): readonly string[] {
-    this.runAll();
+    const isDown = (name: string): boolean => !this.cluster.node(name).alive;
+    const leaving = [...this.stopped].filter((name) => !isDown(name));
+    this.runWith(NODES.filter(isDown));
     // A node that was still leaving could not be started the first time.
-    if (NODES.some((name) => !this.cluster.node(name).alive)) this.runAll();
+    if (leaving.length > 0) this.runWith(leaving.filter(isDown));
     const found = [...this.cluster.nodes.values()].flatMap(({ running }) => [...running]);
     const wanted = this.version.groups.flatMap(({ resources }) => resources.map(({ name }) => name));
     const unrest = NODES.map((name) => this.cluster.view(name)).filter(({ stable }) => !stable);
     return [
       ...this.complaints,
+      ...NODES.filter(isDown).map((name) => `${name} is down`),
       ...wanted.filter((name) => !found.includes(name)).map((name) => `${name} does not run`),
       ...found.filter((name) => !wanted.includes(name)).map((name) => `${name} runs still`),
       ...unrest.map(({ why }) => why),
     ];
   }
 
-  private runAll(): void {
-    for (const name of NODES) if (!this.cluster.node(name).alive) this.begin(name);
+  private runWith(started: readonly string[]): void {
+    for (const name of started) this.begin(name);
     this.run(LONG_MS);
   }
 
@@ -100,12 +105,15 @@ class Life {
     const name = NODES[Math.floor(this.next() * NODES.length)] ?? "";
     if (!this.cluster.node(name).alive) this.begin(name);
     else if (this.next() < 0.3) this.cluster.kill(name, true);
-    else if (this.next() < 0.5) this.cluster.stop(name);
-    else this.cluster.request(name, "standby");
+    else if (this.next() < 0.5) {
+      this.stopped.add(name);
+      this.cluster.stop(name);
+    } else this.cluster.request(name, "standby");
   }
 
   /** Starts a node with the current configuration. */
   private begin(name: string): void {
+    this.stopped.delete(name);
     this.cluster.start(name);
     this.configure(name, { ...this.version, changed: [] });
   }
