@@ -118,4 +118,11 @@ describe("a primary whose node is in maintenance", () => {
       ["alpha promote db"],
     ]);
   });
+
+  it.fails("keeps its address when its daemon is killed and started at once (known fault: its node starts nothing)", () => {
+    cluster.kill("alpha");
+    cluster.start("alpha");
+    run(10_000);
+    expect(cluster.holders("address")).toEqual(["alpha"]);
+  });
 });
