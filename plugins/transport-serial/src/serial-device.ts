@@ -14,7 +14,7 @@ export interface DeviceEvents {
 export interface SerialDevice {
   /** Resolves when the kernel has the bytes. Only one write may be in progress. Rejects if the device is lost or closed meanwhile. */
   write(chunk: Uint8Array): Promise<void>;
-  /** Discards bytes that the kernel has not sent yet, and closes the device. Never rejects. */
+  /** Closes the device. Bytes that the kernel has are still sent, unless the other end is not ready for them. Never rejects. */
   close(): Promise<void>;
 }
 
@@ -76,9 +76,16 @@ class OpenedDevice implements SerialDevice {
   async #release(error: Error): Promise<void> {
     this.#failWrite?.(error);
     if (!this.#port.isOpen) return;
-    // Without this, closing would wait until the other end has read everything.
-    await ignoreFailure((callback) => this.#port.flush(callback));
+    // Closing waits until the kernel has sent everything, which flow control may prevent.
+    if (await this.#isHeldUp()) await ignoreFailure((callback) => this.#port.flush(callback));
     await ignoreFailure((callback) => this.#port.close(callback));
+  }
+
+  /** A device without modem lines does not answer, and has no flow control. */
+  #isHeldUp(): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#port.get((_, lines) => resolve(lines?.cts === false));
+    });
   }
 }
 

@@ -54,6 +54,11 @@ class PseudoTerminal {
     this.#wire.write(bytes);
   }
 
+  setReading(isOn: boolean): void {
+    if (isOn) this.#wire.resume();
+    else this.#wire.pause();
+  }
+
   close(): Promise<void> {
     closeSync(this.#keeper);
     return new Promise((resolve) => {
@@ -97,6 +102,15 @@ export class NullModem {
 
   mend(): void {
     this.#cut = false;
+  }
+
+  /** Leaves what a port sends in the kernel's buffer, until `resume`. */
+  stall(end: End): void {
+    this.#ports[end]?.setReading(false);
+  }
+
+  resume(end: End): void {
+    this.#ports[end]?.setReading(true);
   }
 
   /** Sends bytes to a port, such as noise. */
