@@ -78,6 +78,24 @@ describe("a service that runs elsewhere", () => {
     expect(obstacles.map(({ resource }) => resource)).toEqual(asked);
   });
 
+  it.each([
+    ["master", 1],
+    ["cluster1", 0],
+  ])("is a copy that has failed on %s, and has %i obstacles here", async (node, count) => {
+    const resources = [
+      { name: "shop", args: [], parameters: {}, clone: { copies: 2, perNode: 1, instance: 0 } },
+    ];
+    const { context, handle } = daemon(refusing, ["shop"], { resources });
+    const copy = {
+      key: `web@${node}`,
+      copyOf: "web",
+      owner: undefined,
+      failures: [{ node, exhausted: true }],
+    };
+    Object.assign(handle.current.policy.groups[0] ?? {}, copy);
+    expect((await stoppedServices(context).examine(signal)).obstacles).toHaveLength(count);
+  });
+
   it("has an obstacle for one examination after its agent has refused a start, once", async () => {
     const { context } = daemon({ test: async () => undefined });
     const source = stoppedServices(context);

@@ -38,6 +38,8 @@ export interface LocalResource {
   readonly agent: ResourceAgent;
   /** Its group runs here, or begins or ends to. */
   readonly isActive: boolean;
+  /** Its group has failures on this node. */
+  readonly hasFailed: boolean;
   /** It can start before any other service runs, so what it lacks now it will lack then too. */
   readonly isFirst: boolean;
 }
@@ -49,6 +51,11 @@ export function localResources({ handle, model }: DaemonContext): readonly Local
   if (groups.every(({ resources }) => resources.every(({ agent }) => agent === "ipaddr"))) return [];
   const views = handle.status().policy.groups;
   const active = new Set(views.flatMap(({ key, copyOf = key, owner }) => (owner === self ? copyOf : [])));
+  const failed = new Set(
+    views.flatMap(({ key, copyOf = key, failures = [] }) =>
+      failures.some(({ node }) => node === self) ? copyOf : [],
+    ),
+  );
   const forbidden = new Set(
     placement?.groups.flatMap(({ name, never }) => (never?.includes(self) ? name : [])),
   );
@@ -59,7 +66,8 @@ export function localResources({ handle, model }: DaemonContext): readonly Local
     return services.flatMap((member, position) => {
       const [spec, agent] = [specOf(model(), member.name), handle.agent?.(member.agent)];
       if (spec === undefined || agent === undefined || member.rules?.monitorEveryMs === 0) return [];
-      return { member, spec, agent, isActive: active.has(group), isFirst: position === 0 && !isFollower };
+      const [isActive, hasFailed] = [active.has(group), failed.has(group)];
+      return { member, spec, agent, isActive, hasFailed, isFirst: position === 0 && !isFollower };
     });
   });
 }

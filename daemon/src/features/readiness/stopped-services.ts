@@ -1,4 +1,4 @@
-// Asks the agents whether the services that run elsewhere could start here.
+// Asks the agents whether the services that run elsewhere, and copies that have failed, could start here.
 import { startProblemOf } from "@systole/core";
 import { typed } from "@systole/core/events";
 import type { Files } from "@systole/core/files";
@@ -46,7 +46,11 @@ export function stoppedServices(context: DaemonContext): Source {
     const all = localResources(context);
     const running = new Set(all.flatMap(({ isActive, spec }) => (isActive ? spec : [])));
     for (const spec of running) verdicts.delete(spec);
-    return all.filter(({ isFirst, spec }) => isFirst && !running.has(spec) && spec.clone === undefined);
+    // A copy takes over from no other node. It is tested only after a failure, which then ends with its cause.
+    return all.filter(
+      ({ isFirst, hasFailed, spec }) =>
+        isFirst && !running.has(spec) && (hasFailed || spec.clone === undefined),
+    );
   };
   return {
     everyMs: EVERY_MS,
