@@ -11,6 +11,8 @@ import { ADDRESS, ask, type Machine, sh } from "./database.js";
 import { DISK, NativeLab } from "./native-lab.js";
 
 const SOON = { timeout: 60_000, interval: 500 };
+/** As `systole init` sets it. */
+const DEADTIME_MS = 4000;
 
 describeInLab("PostgreSQL", () => {
   describe("on three nodes", () => {
@@ -102,6 +104,22 @@ describeInLab("PostgreSQL", () => {
       await native.lab.systole(name, "node", "online", name);
       await expectWhole();
     });
+
+    it.each([0, 0.6, 3])(
+      "serves in maintenance after the primary was without a daemon for %f deadtimes",
+      async (part) => {
+        const { name } = await expectWhole();
+        await native.lab.systole(name, "node", "maintenance", name);
+        await native.lab.inject({ kind: "kill", node: name });
+        await pause(part * DEADTIME_MS);
+        await native.lab.start([name]);
+        await pause(3000);
+        await native.writesAgain();
+        expect(await native.lostRows()).toEqual([]);
+        await native.lab.systole(name, "node", "online", name);
+        await expectWhole();
+      },
+    );
 
     it.each(["primary", "standby"])("stops a %s with its daemon, also in maintenance", async (role) => {
       const primary = await expectWhole();

@@ -12,6 +12,7 @@ import type {
 } from "../../ports/index.js";
 import { indexOf } from "../lookups.js";
 import { changedRecord } from "../record/change-record.js";
+import { isMaintainedOn } from "../record/maintained.js";
 import type { CopyForecast, CopyLoss } from "../replication/forecast.js";
 import type { Work } from "../rules/allocation.js";
 import { groupNames } from "../rules/situation.js";
@@ -145,7 +146,8 @@ export class Forecaster {
         frozen.length > 0
           ? frozen
           : all.filter(
-              (node) => (!noStartOn.has(node) && !isHeld(record, group, node)) || servedBy.includes(node),
+              (node) =>
+                (!noStartOn.has(node) && !isMaintainedOn(node, group, record)) || servedBy.includes(node),
             );
       // The promotion of a group may need a group that starts after its copies.
       forecasts.set(group, { group, servedBy, nodes });
@@ -160,7 +162,9 @@ export class Forecaster {
         (nodes.length === 0
           ? (unplaced ?? noStartOn.get(all[0] ?? "") ?? inMaintenance(all))
           : (this.unheard({ group, servedBy, nodes }, needs.map(forecastOf)) ??
-            (nodes.every((node) => isHeld(record, group, node)) ? notRestarted(lostHolder) : undefined)));
+            (nodes.every((node) => isMaintainedOn(node, group, record))
+              ? notRestarted(lostHolder)
+              : undefined)));
       const forecast = { group, servedBy, nodes: hindrance ? [] : nodes, hindrance, mayLose: lost?.mayLose };
       forecasts.set(group, forecast);
       return forecast;
@@ -225,10 +229,6 @@ function inFixedOrder(standpoint: Standpoint): unknown {
 function serves({ state, promotable, role, owner, copyOf, obstacles = [] }: GroupView): boolean {
   if (copyOf === undefined && obstacles.some(({ node }) => node === owner)) return false;
   return state === "started" && (promotable === undefined || role === "promoted");
-}
-
-function isHeld({ modes, maintenance }: ClusterRecord, group: string, node: string): boolean {
-  return modes[node] === "maintenance" || maintenance === "cluster" || maintenance.includes(group);
 }
 
 /** `stays`: placement leaves the group where it runs. Maintenance may then keep it running without what it needs. */

@@ -19,6 +19,7 @@ import { UNCONSTRAINED } from "../ownership/planned-change.js";
 import { hasLookedFor, heardElsewhere, isJoining, isReady, peerOf, type World } from "../ownership/world.js";
 import { coordinatorOf, writerOf } from "../placement/coordinator.js";
 import { because, cannotServe, joined, type Reason } from "../reason.js";
+import { isMaintained, isMaintainedOn } from "../record/maintained.js";
 import { disabledText } from "../rules/allocation.js";
 import { LACKS_RECORD, newOwnerWaits } from "../settings/record-applier.js";
 
@@ -59,7 +60,7 @@ export class HomeDirector implements Director {
 
   nextClaim(group: GroupFacts, world: World): NextClaim {
     const { record } = this;
-    if (isLeftAlone(group.key, record)) return { waiting: LEFT_ALONE };
+    if (isMaintained(group.key, record)) return { waiting: LEFT_ALONE };
     if (this.lacksRecord && !world.leaving) return { waiting: LACKS_RECORD };
     const { owner = "" } = group.claim;
     if (owner === world.self && record.modes[owner] === "maintenance" && !world.leaving)
@@ -89,7 +90,7 @@ export class HomeDirector implements Director {
   }
 
   isMaintained({ spec, claim }: GroupClaim): boolean {
-    return isLeftAlone(spec.key, this.record) || this.record.modes[claim.owner ?? ""] === "maintenance";
+    return isMaintainedOn(claim.owner ?? "", spec.key, this.record);
   }
 
   isNextInLine(group: GroupFacts, world: World): boolean {
@@ -118,10 +119,6 @@ export class HomeDirector implements Director {
 }
 
 // What the record says about one group.
-
-export function isLeftAlone(key: string, { maintenance }: ClusterRecord): boolean {
-  return maintenance === "cluster" || maintenance.includes(key);
-}
 
 export function disabled(key: string, record: ClusterRecord): Reason | undefined {
   return record.disabled?.includes(key) === true

@@ -4,13 +4,13 @@ import { failedOn, type Outlook, type Placer, unserved } from "../forecast/outlo
 import type { GroupFacts } from "../ownership/group-claim.js";
 import { isReadyNode, type World } from "../ownership/world.js";
 import { cannotServe } from "../reason.js";
+import { isMaintained } from "../record/maintained.js";
 import {
   barOn,
   eligible,
   exclusionOf,
   firstInLine,
   isExhausted,
-  isLeftAlone,
   LEFT_ALONE,
   obstacleOn,
 } from "./home-director.js";
@@ -35,7 +35,7 @@ export function outlookOf(group: GroupFacts, world: World, record: ClusterRecord
     key,
     claim: { owner = "" },
   } = group;
-  const isHeld = isLeftAlone(key, record);
+  const isHeld = isMaintained(key, record);
   if (isReadyNode(owner, world) && (isHeld || barOn(key, owner, record) === undefined))
     return { nodes: [owner] };
   if (isHeld) return unserved("placement", LEFT_ALONE.text);

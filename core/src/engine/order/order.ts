@@ -7,6 +7,7 @@ import { promotedBy } from "../ownership/copy-claims.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { isReadyNode, peerOf, reportOn, type World } from "../ownership/world.js";
 import { because, type Reason } from "../reason.js";
+import { isMaintainedOn } from "../record/maintained.js";
 import { siteValue } from "../rules/colocation.js";
 import { isMet, isMust, type StartAfter } from "../rules/dependencies.js";
 import { alternativesOf, isOnEachNode } from "../rules/needs.js";
@@ -222,10 +223,7 @@ export class Order {
 
   /** The group is in maintenance on that node, so nothing will stop it there, and waiting for that would never end. */
   isMaintained(group: GroupClaim, node: string): boolean {
-    const { maintenance, modes } = this.record;
-    return (
-      maintenance === "cluster" || isAmong(ruleNameOf(group), maintenance) || modes[node] === "maintenance"
-    );
+    return isMaintainedOn(node, ruleNameOf(group), this.record);
   }
 
   /** `anyhow`: the group counts while it is in any state but stopped; otherwise only while it is stopping. */

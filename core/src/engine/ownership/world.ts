@@ -16,6 +16,8 @@ export interface Peer {
   readonly isArbiter?: boolean;
   /** It left the cluster and said goodbye, and no peer has heard it since. */
   readonly stopped?: boolean;
+  /** It could take groups, and no longer does. */
+  readonly isLeaving?: boolean;
   /** Its last report. Undefined until it was heard since it last started. */
   readonly report: NodeReport | undefined;
   /** Since when it reports that it is isolated and has stopped its groups. Undefined: it does not. */
@@ -281,6 +283,7 @@ export class PeerReports {
         state,
         ...(node.kind === "arbiter" && { isArbiter: true }),
         stopped: hasLeft(node) && !heardAgain.has(name),
+        ...(this.leaving.has(name) && { isLeaving: true }),
         report: this.last.get(name),
         ...(aloneSinceMs !== undefined && { aloneSinceMs }),
         ...(deafFromMs !== undefined && { deafFromMs }),

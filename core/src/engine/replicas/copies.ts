@@ -190,11 +190,12 @@ class PromotionRunner extends Runner {
     this.raisedBy = init.raisedBy;
   }
 
-  override want(wish: Wish, nowMs: number): void {
+  override want(wish: Wish, nowMs: number, urgent = false): void {
     if (wish === "run") this.raisedBy.add(this.key);
     else this.raisedBy.delete(this.key);
     for (const [index, copy] of this.copies().entries())
-      copy.setRole(index < this.raisedBy.size ? "promoted" : "started", nowMs);
+      if (index < this.raisedBy.size) copy.setRole("promoted", nowMs);
+      else copy.setRole("started", nowMs, urgent);
   }
 
   override adopt(): void {

@@ -40,6 +40,6 @@ export class Adoption {
 }
 
 function nextOf(members: readonly Member[]): NextStep {
-  const unconfirmed = firstOf(members, ({ confirmed }) => !confirmed);
+  const unconfirmed = firstOf(members, ({ confirmed, state }) => !confirmed && state !== "stopped");
   return stepOf(firstOf(members, isUnknown), "look") ?? stepOf(unconfirmed, "adopt");
 }

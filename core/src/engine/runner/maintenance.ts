@@ -16,17 +16,26 @@ export class Maintenance {
   /** Resources that may have been started or stopped by hand: their status is checked before anything else is done. */
   private readonly doubted = new Set<string>();
 
-  constructor(private readonly members: readonly Member[]) {}
+  constructor(
+    private readonly members: readonly Member[],
+    private readonly mustDemote: () => boolean,
+  ) {}
 
   applies(): boolean {
     return this.isOn && !this.hadToStop;
   }
 
-  /** The group should run, and does, although this daemon has not started it. It is adopted, so that the groups that need it can start. */
-  findsRunning(): boolean {
-    return (
-      this.applies() && this.later?.wish === "run" && this.members.every(({ state }) => state === "started")
-    );
+  /**
+   * The group should run, and does, although this daemon has not started it. It is adopted, so that the groups that need it can start. Its addresses
+   * may have gone with the last daemon: then it counts as a group that had to stop, and resumes.
+   */
+  adopts(): boolean {
+    if (!this.applies() || this.later?.wish !== "run") return false;
+    const missing = this.members.filter(({ state }) => state !== "started");
+    if (!missing.every(({ isAddress, state }) => this.resumes && isAddress && state === "stopped"))
+      return false;
+    this.hadToStop = missing.length > 0;
+    return true;
   }
 
   /** Whether the request must wait for the end of the maintenance. */
@@ -35,8 +44,15 @@ export class Maintenance {
     return this.isOn && !(wish === "stop" && urgent && state !== "stopped" && state !== "unknown");
   }
 
+  /** Lets a copy be demoted if only the node is in maintenance. Returns whether that begins now. */
+  permitsDemotion(): boolean {
+    const begins = this.applies() && this.resumes && this.mustDemote();
+    this.hadToStop ||= begins;
+    return begins;
+  }
+
   noteState(state: RunState): void {
-    if (state === (this.resumes ? "started" : "stopped")) this.hadToStop = false;
+    if (state === (this.resumes ? "started" : "stopped") && !this.mustDemote()) this.hadToStop = false;
   }
 
   takeLater(): Maintenance["later"] {

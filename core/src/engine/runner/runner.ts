@@ -57,7 +57,7 @@ export class Runner {
   private readonly sequence: Sequence;
 
   constructor(private readonly init: RunnerInit) {
-    const { group } = init;
+    const { group, attribute = () => undefined } = init;
     this.key = group.key;
     this.operation = new CurrentOperations(init);
     // The state before this node restarted is unknown: each resource is checked, and stopped if it runs, before anything else.
@@ -67,13 +67,12 @@ export class Runner {
     this.replacement = new Replacement(this.members, shouldRun, this.trials);
     this.handover = new Handover(this.members, this.operation);
     this.urgent = new UrgentStop(this.members, this.operation);
-    this.maintenance = new Maintenance(this.members);
+    this.maintenance = new Maintenance(this.members, () => this.promotion.nextToDemote() !== undefined);
     this.adoption = new Adoption(this.members);
     const { event } = this;
     this.standby = new WarmStandby(this.members, this.handover, this.operation, event);
     this.recovery = new Recovery(this.members, event, init.movesAfter, (one) => this.trials.isAdded(one));
     this.failedStops = new FailedStops(init.canFence === true, event);
-    const { attribute = () => undefined } = init;
     this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun, attribute });
     const { members, adoption, maintenance, promotion, recovery, replacement, trials, handover } = this;
     const cannotRunHere = this.startFailed.bind(this);
@@ -108,7 +107,7 @@ export class Runner {
     const wasMaintained = this.isMaintained();
     if (this.maintenance.isOn && this.maintenance.defers(wish, urgent, this.state())) {
       this.maintenance.later = { wish, urgent };
-      if (this.wish === "run" || !this.maintenance.findsRunning()) return;
+      if (this.wish === "run" || !this.maintenance.adopts()) return;
       this.adopt();
       return this.advance(nowMs);
     }
@@ -153,9 +152,10 @@ export class Runner {
     for (const member of this.members) member.confirmed = false;
   }
 
-  /** Sets the role that the group should have while it runs. A request to stop ends this. */
-  setRole(role: Role, nowMs: number): void {
-    if (!this.promotion.wish(role)) return;
+  /** Sets the role that the group should have while it runs. A request to stop ends this. `urgent`: another node may be promoted. */
+  setRole(role: Role, nowMs: number, urgent = false): void {
+    const isNew = this.promotion.wish(role);
+    if (!(urgent && this.maintenance.permitsDemotion()) && !isNew) return;
     if (!this.isMaintained())
       this.operation.cancel(role === "started" ? ["promote", "monitor"] : ["monitor"]);
     this.advance(nowMs);
@@ -408,7 +408,7 @@ export class Runner {
   }
 
   private advance(nowMs: number): void {
-    if (this.maintenance.hadToStop) this.maintenance.noteState(this.state());
+    if (this.maintenance.hadToStop && !this.adoption.underWay) this.maintenance.noteState(this.state());
     if (this.operation.isRunning()) return;
     this.failedStops.nextAttempt();
     const check = this.adoption.next() ?? (this.isMaintained() ? this.maintenance.nextStep() : undefined);

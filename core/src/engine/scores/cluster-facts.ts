@@ -15,10 +15,14 @@ import {
   type World,
 } from "../ownership/world.js";
 import { because } from "../reason.js";
+import { isMaintained } from "../record/maintained.js";
 import type { PromotionScores } from "../replicas/election.js";
+import { isMust } from "../rules/dependencies.js";
 import { movesAfter } from "../rules/node-scores.js";
 import {
+  isClone,
   recoveryOf,
+  situationOf,
   type FailureRecord,
   type NodeInPlacement,
   type NodeStanding,
@@ -26,6 +30,7 @@ import {
   type PlacementState,
   type RunningInstance,
 } from "../rules/situation.js";
+import { NOTHING } from "../settings/operator-views.js";
 import { isNeverPromoted } from "../settings/record-applier.js";
 
 export interface Known {
@@ -47,6 +52,7 @@ export function stateOf(known: Known): PlacementState {
     .filter(({ spec }) => promotedBy(spec.key) !== undefined)
     .filter((one) => !isNeverPromoted(one, groups, world, record));
   const running: RunningInstance[] = [];
+  const down: RunningInstance[] = [];
   const failures: FailureRecord[] = [];
   const obstacles: Obstacle[] = [];
   for (const group of groups) {
@@ -61,7 +67,8 @@ export function stateOf(known: Known): PlacementState {
       if (report?.failures.some((count) => count > 0))
         failures.push(...failuresOf(group, node, report, rules));
     }
-    running.push(...runningOf(group, stuckOn, promotions, { world, record }));
+    for (const one of runningOf(group, stuckOn, promotions, { world, record }))
+      (isDownInMaintenance(group, one.node, world, record) ? down : running).push(one);
   }
   return {
     nowMs: world.nowMs,
@@ -78,7 +85,7 @@ export function stateOf(known: Known): PlacementState {
         attributes,
       };
     }),
-    running,
+    running: withBound(running, down, rules),
     waiting: groups.filter((group) => isWaiting(group, world)).map(({ spec }) => spec.key),
     failures,
     ...(obstacles.length > 0 && { obstacles }),
@@ -108,11 +115,20 @@ function standingOf(name: string, world: World, { modes }: ClusterRecord): NodeS
   // A node that does not hear this one cannot learn of new claims: it keeps its groups and gets no others.
   const otherwise = peer?.deafFromMs === undefined ? "online" : "unreachable";
   if (isReadyNode(name, world)) return modes[name] ?? otherwise;
-  // A node that is joining or leaving gets no groups and gives up those that it has.
+  if (modes[name] === "maintenance" && peer !== undefined && isBackWithGroups(peer)) return "maintenance";
+  // Any other node that is joining or leaving gets no groups and gives up those that it has.
   if (peer === undefined || isLive(peer)) return "standby";
   if (world.mustBeFenced.has(name)) return "unclean";
   // The same holds for a node that only other nodes hear: it may be making decisions too, so its groups stay with it.
   return heardElsewhere(name, world) === undefined ? "lost" : "unreachable";
+}
+
+/** Its daemon is starting, and has not found all groups stopped, as it would after a restart of the machine. */
+function isBackWithGroups(peer: Peer): boolean {
+  if (!isJoining(peer) || peer.isLeaving === true) return false;
+  return (
+    peer.report === undefined || [...peer.report.groups.values()].some(({ state }) => state !== "stopped")
+  );
 }
 
 /** Returns the node that has the group, or the one on which it cannot be stopped. */
@@ -127,7 +143,7 @@ function runningOf(
   const name = spec.copyOf ?? spec.key;
   const instance = spec.copyOf === undefined ? 0 : world.order.indexOf(spec.home);
   const node = stuckOn ?? offeredBy(group, world) ?? heldOn(group, world, record) ?? claim.owner;
-  if (node === undefined || isDownInMaintenance(group, node, world, record)) return [];
+  if (node === undefined) return [];
   const isPromoted = promotions.some((one) => promotedBy(one.spec.key) === name && one.claim.owner === node);
   const condition = stuckOn === undefined ? {} : ({ condition: "stuck" } as const);
   return [{ group: name, instance, node, role: isPromoted ? "promoted" : "started", ...condition }];
@@ -143,12 +159,12 @@ function offeredBy(group: GroupClaim, { self, peers }: World): string | undefine
 }
 
 /** The node on which maintenance holds a group that was about to leave it. That move is called off. */
-export function heldOn(group: GroupClaim, world: World, { maintenance }: ClusterRecord): string | undefined {
+export function heldOn(group: GroupClaim, world: World, record: ClusterRecord): string | undefined {
   const {
     spec,
     claim: { owner },
   } = group;
-  if (maintenance !== "cluster" && !maintenance.includes(spec.copyOf ?? spec.key)) return undefined;
+  if (!isMaintained(spec.copyOf ?? spec.key, record)) return undefined;
   const stateOn = (node: string): string => reportOn(group, node, world)?.state ?? "";
   if (promotedBy(spec.key) !== undefined || (owner !== undefined && stateOn(owner) !== "stopped"))
     return undefined;
@@ -157,7 +173,7 @@ export function heldOn(group: GroupClaim, world: World, { maintenance }: Cluster
   );
 }
 
-/** A node in maintenance starts nothing. A group that it owns and does not run, because its daemon has restarted, can run elsewhere. */
+/** A node in maintenance starts no service. A group that it owns and does not run, because its daemon has restarted, can run elsewhere. */
 function isDownInMaintenance(
   group: GroupClaim,
   node: string,
@@ -167,6 +183,32 @@ function isDownInMaintenance(
   if (group.spec.copyOf !== undefined || modes[node] !== "maintenance") return false;
   const report = reportOn(group, node, world);
   return report?.state === "stopped" && sameClaim(report.claim, group.claim);
+}
+
+/** Adds those of `down` that must run with a group which stays on their node. They can run nowhere else, and that node puts addresses back. */
+function withBound(
+  running: readonly RunningInstance[],
+  down: readonly RunningInstance[],
+  rules: PlacementRules,
+): readonly RunningInstance[] {
+  if (down.length === 0) return running;
+  const { colocationsOf, rulesOf } = situationOf(rules, NOTHING);
+  const holds = (other: RunningInstance, { group, node }: RunningInstance): boolean =>
+    other.node === node &&
+    colocationsOf(group).some(
+      (rule) =>
+        rule.kind === "together" &&
+        isMust(rule) &&
+        rule.names.includes(other.group) &&
+        (!isClone(rulesOf(other.group)[0]) || (rule.role === "promoted" && other.role === "promoted")),
+    );
+  const bound = down.filter((one) => running.some((other) => holds(other, one)));
+  if (bound.length === 0) return running;
+  return withBound(
+    [...running, ...bound],
+    down.filter((one) => !bound.includes(one)),
+    rules,
+  );
 }
 
 /** Nodes remove expired failures themselves, so all reported failures count. */

@@ -6,6 +6,7 @@ import type { GroupClaim } from "../ownership/group-claim.js";
 import { reportOn, type World } from "../ownership/world.js";
 import { because, type Reason } from "../reason.js";
 import { removalsOf } from "../record/change-record.js";
+import { isMaintained, isMaintainedOnlyOn } from "../record/maintained.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
 
 export const LACKS_RECORD: Reason = because(
@@ -15,13 +16,9 @@ export const LACKS_RECORD: Reason = because(
 );
 
 /** See `Director.newOwnerWaits`. */
-export function newOwnerWaits(
-  { claim, spec }: GroupClaim,
-  self: string,
-  { modes, maintenance }: ClusterRecord,
-): boolean {
-  if (modes[self] !== "maintenance" || maintenance === "cluster") return false;
-  return claim.owner !== undefined && claim.owner !== self && !maintenance.includes(spec.copyOf ?? spec.key);
+export function newOwnerWaits({ claim, spec }: GroupClaim, self: string, record: ClusterRecord): boolean {
+  const isTaken = claim.owner !== undefined && claim.owner !== self;
+  return isTaken && isMaintainedOnlyOn(self, promotedBy(spec.key) ?? spec.copyOf ?? spec.key, record);
 }
 
 /**
@@ -32,10 +29,10 @@ export function isNeverPromoted(
   promotion: GroupClaim,
   groups: readonly GroupClaim[],
   world: World,
-  { modes, maintenance }: ClusterRecord,
+  record: ClusterRecord,
 ): boolean {
   const [name = "", node = ""] = [promotedBy(promotion.spec.key), promotion.claim.owner];
-  if (modes[node] !== "maintenance" || maintenance === "cluster" || maintenance.includes(name)) return false;
+  if (!isMaintainedOnlyOn(node, name, record)) return false;
   const stateOf = (group: GroupClaim): string => reportOn(group, node, world)?.state ?? "";
   const copy = groups.find(({ spec }) => spec.copyOf === name && spec.home === node);
   const isRunning = copy !== undefined && stateOf(copy) === "started";
@@ -71,10 +68,9 @@ export class RecordApplier {
 
   /** Called once in each step. */
   step(record: ClusterRecord, groups: readonly GroupClaim[], nowMs: number): void {
-    const { maintenance, modes } = record;
     for (const { spec, runner } of groups) {
-      const ofGroup = maintenance === "cluster" || maintenance.includes(spec.copyOf ?? spec.key);
-      const isOn = !this.isLeaving && (ofGroup || modes[this.self] === "maintenance");
+      const ofGroup = isMaintained(spec.copyOf ?? spec.key, record);
+      const isOn = !this.isLeaving && (ofGroup || record.modes[this.self] === "maintenance");
       runner.setMaintenance(isOn && promotedBy(spec.key) === undefined, nowMs, !ofGroup);
     }
     for (const node of this.deleted ?? [])

@@ -1,11 +1,12 @@
 // How the copy of a replicated resource talks to the rest of the cluster: reports travel as attributes that last until a reboot, and the ledger is a
 // value in the cluster record.
 import type { ClusterView } from "../../engine/index.js";
+import { isMaintainedOn } from "../../engine/record/maintained.js";
 import type { Facts, Peer, Report } from "../../engine/replication/facts.js";
 import { scoreOf } from "../../engine/replication/fitness.js";
 import { readLedger, readReport } from "../../engine/replication/read.js";
 import { isSameBallot, type Ledger } from "../../engine/replication/sync-set.js";
-import { type Attributes, type ClusterValues } from "../../ports/index.js";
+import { type Attributes, type ClusterValues, EMPTY_RECORD } from "../../ports/index.js";
 import type { ClusterModel } from "../cluster-model.js";
 
 export interface ClusterFactsInit {
@@ -61,11 +62,11 @@ export class ClusterFacts {
   now(): OfCluster {
     const [model, view] = [this.init.model(), this.init.view()];
     const { self, groups, providers } = model;
-    const { values = {}, maintenance = [], modes = {} } = view.record ?? {};
+    const { record = EMPTY_RECORD } = view;
+    const { values = {} } = record;
     const group =
       groups.find(({ resources }) => resources.some(({ name }) => name === this.resource))?.key ?? "";
-    const isMaintained = (node: string): boolean =>
-      maintenance === "cluster" || maintenance.includes(group) || modes[node] === "maintenance";
+    const isMaintained = (node: string): boolean => isMaintainedOn(node, group, record);
     const { by, era = 0, leader, problem = "no majority of the voters is heard" } = view.agreement ?? {};
     return {
       self,

@@ -119,7 +119,7 @@ describe("a primary whose node is in maintenance", () => {
     ]);
   });
 
-  it.fails("keeps its address when its daemon is killed and started at once (known fault: its node starts nothing)", () => {
+  it("keeps its address when its daemon is killed and started at once", () => {
     cluster.kill("alpha");
     cluster.start("alpha");
     run(10_000);
