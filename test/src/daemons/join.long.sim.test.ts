@@ -108,6 +108,37 @@ it("withdraws a join that is interrupted, or whose inviting daemon is killed", a
   await charlie.must(await invited());
 });
 
+it.each([
+  [[], 8000, DONE],
+  [["bravo"], 8000, DONE],
+  [[], 200_000, { code: 124 }],
+  [["bravo"], 200_000, { code: 124 }],
+])(
+  "keeps a join if the inviting node beside %j loses its power as it completes it, for %i ms",
+  async (guests, forMs, outcome) => {
+    const { cluster, mike, charlie, invited, healthy, endRequests } = await founded(...guests);
+    endRequests();
+    let hasBegun = false;
+    mike.disk.onFlush = () => {
+      const isPending = mike.files.exists(`${STATE}/joining`);
+      hasBegun ||= isPending;
+      if (!hasBegun || isPending) return;
+      mike.disk.onFlush = undefined;
+      // The disk has the end of the join, and the machine never hears of it.
+      mike.card.plug(false);
+      cluster.world.after(200, () => mike.cutPower());
+    };
+    const joining = ask(charlie, await invited());
+    await when(mike, () => !mike.card.hasPower);
+    await cluster.pass(forMs);
+    mike.card.plug(true);
+    await start(mike);
+    expect(await joining).toMatchObject(outcome);
+    await healthy([mike, ...guests.map((name) => cluster.machine(name)), charlie]);
+    expect(await ask(charlie, JOIN)).toMatchObject(UNCHANGED);
+  },
+);
+
 it("takes two machines at once with the operator's tokens, and then closes its port", async () => {
   const { mike, bravo, charlie, delta, healthy } = await founded("bravo");
   const tokens = ["4e9c01d7b2a86f35".repeat(2), "9b27f04c6ad1e583".repeat(2)];

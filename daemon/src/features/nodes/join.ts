@@ -52,6 +52,8 @@ const MINUTE_MS = 60_000;
 const HEARD_MS = 20_000;
 /** How long a daemon with old files has to reach a peer. After the shortest `initdead` of the presets it could serve alone. */
 const ACCEPTED_MS = 8000;
+/** How long a machine waits for an inviting node that was lost at the end of the join. */
+const OUTCOME_MS = 60_000;
 /** The node may be busy with other machines for long. */
 const SILENCE_MS = 900_000;
 
@@ -178,6 +180,16 @@ async function isAccepted(machine: Machine, runDir: string, name: string): Promi
   return answers.length === 1 || answers.filter(({ ok }) => ok).length > 1;
 }
 
+/** Every node has this one, and none is about to undo its join. */
+async function isKeptByAll(machine: Machine, runDir: string, name: string): Promise<boolean> {
+  const answers = await askNodes(machine, runDir, "nodes", { ask: "members" }).catch(() => []);
+  const keeps = (members: unknown): boolean => {
+    const configured = valueAt(members, ["configured"]);
+    return Array.isArray(configured) && configured.includes(name) && valueAt(members, ["joining"]) !== name;
+  };
+  return answers.length > 1 && answers.every((one) => one.ok && keeps(one.value));
+}
+
 async function isAcceptedSoon(
   machine: Machine,
   runDir: string,
@@ -270,6 +282,9 @@ class Join {
   private hasEnded = false;
   /** The cluster may have this node. */
   private isPending = false;
+  private isConnected = true;
+  /** The cluster may have completed the join, so this machine does not undo it. */
+  private stays = false;
 
   constructor(
     private readonly machine: Machine,
@@ -281,6 +296,7 @@ class Join {
     try {
       return await this.steps();
     } catch (error) {
+      if (this.stays) throw error;
       await node.undo();
       channel.send({ say: "failed", reason: errorText(error) });
       // The node answers when it has undone its part.
@@ -288,7 +304,7 @@ class Join {
       while (!this.hasEnded && !limit.aborted) await this.receive(limit).catch(() => undefined);
       if (!this.isPending) throw error;
       throw unknownOutcome(
-        `${errorText(error)}; this machine is as it was, but the cluster may list ${this.init.name} until the inviting node has undone the join; see \`systole status\` there`,
+        `${errorText(error)}; this machine is as it was, but the cluster may list ${this.init.name} until the inviting node has undone the join; if \`systole status\` there still shows it, run \`systole node delete ${this.init.name}\``,
       );
     }
   }
@@ -334,9 +350,31 @@ class Join {
     const activeMs = HEARD_MS + (model.pingNodes.length > 0 ? model.timings.initialDeadMs : 0);
     expectHeard(await node.statusWhen(isActive, activeMs), firstMedium(systoleYaml).port);
     channel.send({ say: "started" });
-    const { sentences, next } = expected("joined", await this.receive(signal));
+    const last = await this.receive(signal);
+    const { sentences, next } =
+      this.isConnected || !(await this.hasJoinedAnyway()) ? expected("joined", last) : { sentences: [] };
     const joined = [`${name} has joined. The nodes are ${model.nodes.join(", ")}.`, ...sentences];
     return { changed: true, sentences: [...joined, quorumSentence(model)], invitation: next };
+  }
+
+  /** Learns the outcome from the cluster, when the last message was lost. Throws if it stays unknown. */
+  private async hasJoinedAnyway(): Promise<boolean> {
+    const { name, node, options, signal } = this.init;
+    node.say(
+      "the connection to the inviting node was lost; waiting to learn whether it has completed the join",
+    );
+    const limit = timeLimit(this.machine.clock, OUTCOME_MS, signal);
+    // The daemon of a node that is deleted stops.
+    while (!signal.aborted && (await node.hasDaemon())) {
+      if (await isKeptByAll(this.machine, options.runDir, name)) return true;
+      this.stays = limit.aborted && !signal.aborted;
+      if (this.stays)
+        throw unknownOutcome(
+          `the inviting node was lost at the end of the join, and may undo it when it is back; ${name} stays a node until then; run this command again at that time`,
+        );
+      await pause(this.machine.clock, RETRY_MS, limit);
+    }
+    return false;
   }
 
   private async fetchPlugins(systoleYaml: string): Promise<void> {
@@ -378,11 +416,11 @@ class Join {
 
   /** Throws if the signal aborts first. The message is then kept for the next call. */
   private async receive(signal: AbortSignal): Promise<FromNode> {
-    this.next ??= this.init.channel.receive(FromNode).catch((error: unknown) => ({
-      say: "failed",
-      isPending: this.isPending,
-      reason: `the connection to the inviting node was lost: ${errorText(error)}`,
-    }));
+    this.next ??= this.init.channel.receive(FromNode).catch((error: unknown) => {
+      this.isConnected = false;
+      const reason = `the connection to the inviting node was lost: ${errorText(error)}`;
+      return { say: "failed", isPending: this.isPending, reason };
+    });
     const message = await unlessAborted(this.next, signal);
     if (message === undefined) throw new Error("interrupted");
     this.next = undefined;
