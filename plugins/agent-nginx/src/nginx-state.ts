@@ -179,9 +179,14 @@ export async function foreignSocketProblem(socket: OpenSocket): Promise<string> 
   return `${address} is held by ${program}: stop it, and keep it from being started at boot`;
 }
 
-/** Returns the last lines of nginx's output, without `nginx:` at the beginning of each line. */
+/** Returns the last lines of nginx's output. They have no `nginx:`, time or process ID, so that the same fault always gives the same text. */
 export function outputOf({ stdout, stderr, exitCode, signal }: ProcessResult): string {
-  const lines = `${stdout}\n${stderr}`.split("\n").map((line) => line.replace(/^nginx: /, "").trim());
+  const lines = `${stdout}\n${stderr}`.split("\n").map((line) =>
+    line
+      .replace(/^nginx: /, "")
+      .replace(/^[\d/]{10} [\d:]{8} (\[\w+\]) \d+#\d+:/, "$1")
+      .trim(),
+  );
   const last = lines.filter((line) => line !== "").slice(-LAST_LINES);
   if (last.length === 0) return `nginx ended with ${exitCode ?? signal}, without any output`;
   return last.join(" | ").slice(-MAX_REASON_CHARACTERS);
