@@ -126,6 +126,8 @@ export interface Facts {
   /** Another node may be promoted already, so a stop waits for nothing. */
   readonly isUrgent: boolean;
   readonly isMaintained: boolean;
+  /** A demotion or a stop is under way. It ends the server in maintenance too, where nothing is started for it. */
+  readonly isStopOrdered?: boolean;
   readonly nowMs: number;
   readonly wallMs: number;
 }

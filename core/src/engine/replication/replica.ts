@@ -304,11 +304,13 @@ export class Replica {
   private decide(facts: Facts): ReplicaStep {
     const { self, note, wish } = facts;
     const { memory } = this;
+    const mayStop = !facts.isMaintained || facts.isStopOrdered === true;
     const step =
-      (facts.isMaintained ? undefined : this.stopStep(facts)) ??
+      (mayStop ? this.stopStep(facts) : undefined) ??
       learnStep(facts) ??
       (facts.cannotSave && this.isServing(facts) ? undefined : noteStep(facts, this.isServing(facts)));
     if (step !== undefined) return step;
+    if (wish === "stopped" && facts.isStopOrdered === true) return wait("stopped");
     if (facts.isMaintained && !this.isServing(facts))
       return isForked(facts)
         ? wait("blocked", "it was promoted or restored by hand")

@@ -45,6 +45,29 @@ it.each([
   expect(isDone).toBe(true);
 });
 
+it.each([
+  ["demote", "bravo"],
+  ["stop", "bravo"],
+  ["stop", "charlie"],
+] as const)(
+  "starts no server for a %s on %s, where it was stopped by hand in maintenance",
+  async (action, name) => {
+    const { cluster, time } = await open("three nodes");
+    const node = cluster.node(name);
+    node.isMaintained = true;
+    await time.run(2000);
+    node.server.crash();
+    await time.run(20_000);
+    let isDone = false;
+    order(node, action, () => (isDone = true));
+    for (let passedMs = 0; passedMs < 15_000; passedMs += 5) {
+      await time.run(5);
+      expect(node.server.state).toBe("stopped");
+    }
+    expect(isDone).toBe(true);
+  },
+);
+
 it("does not wait until another standby has applied its log", async () => {
   const { cluster, time, bravo, charlie } = await open("three nodes");
   charlie.server.isHeldUp = true;

@@ -177,7 +177,7 @@ export class ReplicaKeeper {
     const isUrgent = this.isUrgent || ofCluster.isIsolated;
     return {
       ...ofCluster,
-      isMaintained: ofCluster.isMaintained && this.stops === 0,
+      isStopOrdered: this.stops > 0,
       note,
       cannotSave: this.disk.isFailing(),
       copy: this.copy,
