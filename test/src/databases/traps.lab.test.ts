@@ -121,6 +121,17 @@ describeInLab("PostgreSQL", () => {
       },
     );
 
+    it("has another primary after a quick reset of a machine in maintenance", async () => {
+      const { name } = await expectWhole();
+      await native.lab.systole(name, "node", "maintenance", name);
+      await native.lab.power.switchOff(name);
+      await native.lab.power.switchOn(name);
+      await native.writesAgain();
+      expect(native.primary()?.name).not.toBe(name);
+      await native.lab.systole(name, "node", "online", name);
+      await expectWhole();
+    });
+
     it.each(["primary", "standby"])("stops a %s with its daemon, also in maintenance", async (role) => {
       const primary = await expectWhole();
       const machine = role === "primary" ? primary : other(primary);

@@ -103,6 +103,24 @@ describe.each(Object.entries(SETUPS))("in maintenance, %s", (_, options) => {
     expect(cluster.holders("ip")).toEqual([]);
   });
 
+  it.each(GAPS_MS)("is served by another node after %i ms without power", (gapMs) => {
+    const cluster = maintained("alpha");
+    cluster.kill("alpha", true);
+    replaceDaemon(cluster, gapMs);
+    expect(servers(cluster)).toEqual([expect.stringMatching(/bravo|charlie/)]);
+    expect(cluster.holders("ip")).toEqual(servers(cluster));
+  });
+
+  it.each(isPromoted ? [1, 2] : [])(
+    "gets no other primary if that was stopped by hand, and the daemon is replaced %i times",
+    (times) => {
+      const cluster = maintained("alpha");
+      cluster.crash("alpha", "service");
+      for (let done = 0; done < times; done += 1) replaceDaemon(cluster, 0);
+      expect(servers(cluster)).toEqual([]);
+    },
+  );
+
   it("does not start a service there that was stopped by hand", () => {
     const cluster = maintained("alpha");
     cluster.crash("alpha", "service");

@@ -50,6 +50,8 @@ export class GroupClaim {
   /** Why this node cannot serve the group, for a cause outside it. */
   obstacle: { readonly resource: string; readonly reason: string } | undefined;
   againAtMs = Number.POSITIVE_INFINITY;
+  /** This daemon goes on where an earlier one has ended. */
+  isAdopted = false;
   /** The group runs only until the groups that start after it have stopped. */
   private comesDown = false;
   /** When the claim was heard from a node other than its owner, if the owner itself was not heard with it since. That other node hears the owner. */
@@ -101,6 +103,7 @@ export class GroupClaim {
   /** Goes on where an earlier daemon of this node has ended, at `atMs`. Called before the first step. */
   adopt(left: LeftGroup, atMs: number): void {
     const { claim, why, runs, holders, cannotStopOn, unmonitored, handover, warm = [] } = left;
+    this.isAdopted = true;
     this.runner.standby.adopt(warm);
     this.claim = claim;
     this.why = why;

@@ -115,20 +115,13 @@ function standingOf(name: string, world: World, { modes }: ClusterRecord): NodeS
   // A node that does not hear this one cannot learn of new claims: it keeps its groups and gets no others.
   const otherwise = peer?.deafFromMs === undefined ? "online" : "unreachable";
   if (isReadyNode(name, world)) return modes[name] ?? otherwise;
-  if (modes[name] === "maintenance" && peer !== undefined && isBackWithGroups(peer)) return "maintenance";
+  const joins = peer !== undefined && isJoining(peer) && peer.isLeaving !== true;
+  if (joins && modes[name] === "maintenance") return "maintenance";
   // Any other node that is joining or leaving gets no groups and gives up those that it has.
   if (peer === undefined || isLive(peer)) return "standby";
   if (world.mustBeFenced.has(name)) return "unclean";
   // The same holds for a node that only other nodes hear: it may be making decisions too, so its groups stay with it.
   return heardElsewhere(name, world) === undefined ? "lost" : "unreachable";
-}
-
-/** Its daemon is starting, and has not found all groups stopped, as it would after a restart of the machine. */
-function isBackWithGroups(peer: Peer): boolean {
-  if (!isJoining(peer) || peer.isLeaving === true) return false;
-  return (
-    peer.report === undefined || [...peer.report.groups.values()].some(({ state }) => state !== "stopped")
-  );
 }
 
 /** Returns the node that has the group, or the one on which it cannot be stopped. */

@@ -35,7 +35,7 @@ import { type Places, placements } from "../rules/place.js";
 import { type PlacementState, type Situation, situationOf } from "../rules/situation.js";
 import { obstacleTo } from "../settings/operator-settings.js";
 import { NOTHING } from "../settings/operator-views.js";
-import { LACKS_RECORD, newOwnerWaits } from "../settings/record-applier.js";
+import { hasLostPrimary, LACKS_RECORD, newOwnerWaits } from "../settings/record-applier.js";
 import { type Assigned, assignmentOf } from "./assignment.js";
 import { assignmentBlocker, heldOn, type Known, stateOf } from "./cluster-facts.js";
 import { SlicedPlacement } from "./sliced-placement.js";
@@ -115,7 +115,13 @@ export class ScoredDirector implements Director {
 
   nextClaim(group: GroupFacts, world: World): NextClaim {
     const { owner } = group.claim;
-    const spec = this.find(group.key)?.spec;
+    const found = this.find(group.key);
+    if (found !== undefined && hasLostPrimary(found, this.groups, world.self, this.init.record()))
+      return {
+        owner: undefined,
+        why: because("node-mode", [world.self], `${world.self} is in maintenance, and its copy is stopped`),
+      };
+    const spec = found?.spec;
     const assigned = this.decided?.assigned.get(group.key);
     if (spec === undefined || assigned === undefined || !this.canChange(group.key, assigned, world))
       return this.waitFor(group, world);

@@ -23,7 +23,7 @@ export function newOwnerWaits({ claim, spec }: GroupClaim, self: string, record:
 
 /**
  * A node in maintenance promotes nothing. So it gives up a promotion when its copy runs in the other role, as after a loss of the quorum. That does not
- * hold for a copy that is stopped, or a group in maintenance: an operator may be working on the data.
+ * hold for a group in maintenance. For a copy that is stopped, see `hasLostPrimary`.
  */
 export function isNeverPromoted(
   promotion: GroupClaim,
@@ -37,6 +37,22 @@ export function isNeverPromoted(
   const copy = groups.find(({ spec }) => spec.copyOf === name && spec.home === node);
   const isRunning = copy !== undefined && stateOf(copy) === "started";
   return isRunning && ["starting", "stopped"].includes(stateOf(promotion));
+}
+
+/**
+ * This node is in maintenance, and its daemon has begun anew and found the primary stopped, as after a reset of the machine. So it gives up the
+ * promotion. A daemon that was only replaced does not: an operator has stopped the copy, and may be working on its data.
+ */
+export function hasLostPrimary(
+  { spec, claim, isAdopted }: GroupClaim,
+  groups: readonly GroupClaim[],
+  self: string,
+  record: ClusterRecord,
+): boolean {
+  const name = promotedBy(spec.key);
+  if (name === undefined || isAdopted || claim.owner !== self || !isMaintainedOnlyOn(self, name, record))
+    return false;
+  return groups.every((one) => one.spec.copyOf !== name || one.runner.state() === "stopped");
 }
 
 type OwnRunners = readonly Pick<GroupClaim, "runner">[];

@@ -101,14 +101,6 @@ describe("a primary whose node is in maintenance", () => {
     expect([promoted(), cluster.holders("address")]).toEqual([[], ["alpha"]]);
   });
 
-  it("has no successor if it is stopped by hand, and its daemon is killed and started at once", () => {
-    cluster.node("alpha").running.delete("db");
-    cluster.kill("alpha");
-    cluster.start("alpha");
-    run(10_000);
-    expect(promoted()).toEqual([]);
-  });
-
   it("stays when its daemon is killed and started at once", () => {
     cluster.kill("alpha");
     cluster.start("alpha");
