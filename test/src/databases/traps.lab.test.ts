@@ -11,8 +11,8 @@ import { ADDRESS, ask, type Machine, sh } from "./database.js";
 import { DISK, NativeLab } from "./native-lab.js";
 
 const SOON = { timeout: 60_000, interval: 500 };
-/** As `systole init` sets it. */
-const DEADTIME_MS = 4000;
+/** Of the preset `vm`, which the lab gives to `systole init`. */
+const DEADTIME_MS = 5000;
 
 describeInLab("PostgreSQL", () => {
   describe("on three nodes", () => {
