@@ -1,4 +1,5 @@
 // Whether a standby could be its primary. It reads the primary's profile, takes over the settings that it safely can, and names the rest.
+import { join } from "node:path";
 import { type CopySource, errorText } from "@systole/sdk";
 import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
@@ -12,7 +13,7 @@ import {
 } from "./configuration.js";
 import type { Installation } from "./installation.js";
 import { lacksOf } from "./machine.js";
-import { askPrimary, PROFILE_FILE, routeTo } from "./primary-facts.js";
+import { askPrimary, PROFILE_FILE, routeTo, SEEN_FILE } from "./primary-facts.js";
 import { digestOf, ICU, type Profile } from "./profile.js";
 import type { Server } from "./server.js";
 import { dropSuperseded, slotOf } from "./slots.js";
@@ -57,7 +58,7 @@ export class Comparison {
     const [{ here, source, observer }, ask] = [server, server.asker(signal)];
     if (source === undefined) return;
     if (this.known?.digest !== digest) this.known = await profileOf(here, source, signal);
-    const { profile } = this.known;
+    const { profile, digest: seen } = this.known;
     // It may have been promoted meanwhile.
     if (server.source !== source) return;
     const slot = slotOf(source.self);
@@ -68,6 +69,7 @@ export class Comparison {
     if (synchronizes) await dropSuperseded(ask, profile.failoverSlots);
     const hasMerged = await takeSettings(here, profile, signal);
     if (hasNewRole || hasMerged) await server.reload(signal);
+    await here.account.write(join(here.paths.data, SEEN_FILE), seen);
     const own = await readConfiguration(here, ask, Object.keys(profile.items));
     const other = [
       ...differences(own, profile, observer.pendingSettings),

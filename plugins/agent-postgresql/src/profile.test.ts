@@ -1,6 +1,7 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, userInfo } from "node:os";
 import { NodeProcesses } from "@systole/core/node";
+import { RecordingLogger } from "@systole/sdk/testkit";
 import { expect, it, onTestFinished } from "vitest";
 import { writeBase } from "./configuration.js";
 import { type Host, Installation, type Paths } from "./installation.js";
@@ -10,8 +11,8 @@ import type { Server } from "./server.js";
 
 const { signal } = new AbortController();
 
-/** Its standbys have work_mem = 4MB. Its clock passes each pause at once. */
-async function newPrimary() {
+/** Its standby has work_mem = 4MB, and reads the profile only after so many questions. Its clock passes each pause at once. */
+async function newPrimary(questions = 1) {
   const data = mkdtempSync(`${tmpdir()}/systole-profile-`);
   onTestFinished(() => rmSync(data, { recursive: true }));
   const paths = { data, config: data, programs: data, work: data, user: userInfo().username } as Paths;
@@ -23,24 +24,29 @@ async function newPrimary() {
       return () => clearImmediate(timer);
     },
   };
-  const here = new Installation(paths, { processes: new NodeProcesses(), clock } as unknown as Host);
+  const log = new RecordingLogger();
+  const here = new Installation(paths, { processes: new NodeProcesses(), clock, log } as unknown as Host);
   const ask = async (query: string) => {
     seen.queries += 1;
     if (query.includes("failoverSlots")) await seen.onFacts();
     return [{ paths: [], plugins: [] }];
   };
-  const server = { here, observer: {}, asker: () => ask, askerIn: () => async () => [] };
+  const standby = `cd ${data}; echo >> asked; test $(wc -l < asked) -le ${questions} || cp ${PROFILE_FILE} read; sha256sum < read | cut -c -12`;
+  writeFileSync(`${data}/psql`, `#!/bin/sh\n${standby}\n`, { mode: 0o755 });
+  writeFileSync(`${data}/read`, JSON.stringify({ items: { work_mem: "4MB" } }));
+  const observer = { last: { followerAddresses: ["127.0.0.1"] } };
+  const server = { here, observer, asker: () => ask, askerIn: () => async () => [] };
   const writer = new ProfileWriter(server as unknown as Server);
   const alter = (value: string) => writeFileSync(`${data}/postgresql.auto.conf`, `work_mem = '${value}'\n`);
   alter("4MB");
   await writeBase(here, { work_mem: "4MB" });
+  /** Resolves to the settings of the standby. */
   async function handOver() {
-    const sinceMs = seen.nowMs;
     await writer.handOver(signal);
-    const { items } = JSON.parse(readFileSync(`${data}/${PROFILE_FILE}`, "utf8"));
-    return { ...items, hasWaited: seen.nowMs - sinceMs >= 5000 };
+    const { items } = JSON.parse(readFileSync(`${data}/read`, "utf8"));
+    return { ...items, hasWaited: existsSync(`${data}/asked`) };
   }
-  return { data, writer, seen, alter, handOver };
+  return { data, log, writer, seen, alter, handOver };
 }
 
 const HANDED_OVER = { work_mem: "7MB", hasWaited: true };
@@ -79,6 +85,28 @@ it.each([true, false])(
     expect(await handOver()).toEqual(HANDED_OVER);
   },
 );
+
+it("waits for a standby that is slow", async () => {
+  const { alter, handOver } = await newPrimary(40);
+  alter("7MB");
+  expect(await handOver()).toEqual(HANDED_OVER);
+});
+
+it("lets the server stop half a minute after a change that a standby does not read", async () => {
+  const { log, writer, seen, alter, handOver } = await newPrimary(1e9);
+  alter("7MB");
+  await writer.refresh();
+  seen.nowMs += 29_800;
+  expect(await handOver()).toMatchObject({ work_mem: "4MB" });
+  expect(log.of("postgresql.settings-not-seen")).toHaveLength(1);
+});
+
+it("lets the server stop when it cannot write its profile", async () => {
+  const { seen, alter, handOver } = await newPrimary();
+  seen.onFacts = () => Promise.reject(new Error("the server refuses the query"));
+  alter("7MB");
+  expect(await handOver()).toEqual({ work_mem: "4MB", hasWaited: false });
+});
 
 it("lets the server stop when its settings cannot be read", async () => {
   const { data, writer, handOver } = await newPrimary();

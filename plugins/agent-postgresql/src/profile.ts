@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { errorText, pause, waitFor } from "@systole/sdk";
+import { defineEvent, errorText, eventReporter, pause, timeLimit, waitFor } from "@systole/sdk";
 import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
 import {
@@ -16,7 +16,7 @@ import {
 } from "./configuration.js";
 import type { Settings } from "./contract.js";
 import { archivePaths, libraryPaths, type Needs, presentOf } from "./machine.js";
-import { PROFILE_FILE } from "./primary-facts.js";
+import { digestSeenAt, PROFILE_FILE } from "./primary-facts.js";
 import type { Server } from "./server.js";
 import { FAILS_OVER, IS_OWN, IS_SUBSCRIBED } from "./slots.js";
 import { type Survey, survey, unloggedText } from "./survey.js";
@@ -36,8 +36,20 @@ const SURVEY_PAUSE = 30;
 const FIRST_MS = 1000;
 /** Files may be installed at any time. */
 const LOOK_AGAIN_MS = 60_000;
-/** Before a switchover, the standbys get so long to take a change over. One that needs longer differs afterwards, and the status says so. */
-const TAKEN_MS = 5000;
+/** @limit Databases: Wait of a switchover for the standbys, from a change of the primary's settings. One that needs longer differs afterwards, and the status says so. */
+const TAKEN_MS = 30_000;
+const ASK_AGAIN_MS = 250;
+/** A disk that hangs delays a stop by no more. */
+const READ_MS = 5000;
+
+const EVENTS = {
+  "postgresql.settings-not-seen": defineEvent(
+    "warn",
+    {},
+    "stops its primary, although a standby may lack the last change of the settings",
+    { advice: "if `systole status` names a setting afterwards, set it on the new primary" },
+  ),
+};
 
 export interface Profile extends Configuration {
   /** The items that it had from the primary before it. */
@@ -111,22 +123,34 @@ export class ProfileWriter {
     await this.refresh();
   }
 
-  /** Before a switchover: gives the standbys time to take over a setting that was just made. */
+  /** Before a switchover: waits until the standbys have seen a setting that was just made. The server goes on serving meanwhile. */
   async handOver(signal: AbortSignal): Promise<void> {
-    const { clock } = this.server.here.host;
+    const { here } = this.server;
     // A file that cannot be read must not prevent the stop.
-    const published = this.publishItems().catch(() => undefined);
-    await waitFor(published, { signal, limitMs: TAKEN_MS });
-    const leftMs = (this.items?.sinceMs ?? -Infinity) + TAKEN_MS - clock.nowMs();
-    if (leftMs > 0) await pause(clock, leftMs, signal);
+    const isOutdated = (): Promise<boolean> => haveChanged(here, this.items?.all).catch(() => false);
+    const ageMs = (await waitFor(isOutdated(), { signal, limitMs: READ_MS }))
+      ? 0
+      : here.host.clock.nowMs() - (this.items?.sinceMs ?? -Infinity);
+    if (ageMs >= TAKEN_MS) return;
+    const limit = timeLimit(TAKEN_MS - ageMs, signal);
+    const untilSeen = async (): Promise<boolean> => {
+      do {
+        if (await isOutdated()) await this.refresh();
+        else if (await this.isSeenByStandbys(limit)) return true;
+        await pause(here.host.clock, ASK_AGAIN_MS, limit);
+      } while (!limit.aborted && this.chore.failure === undefined);
+      return false;
+    };
+    if (!(await waitFor(untilSeen(), { signal: limit })))
+      eventReporter(EVENTS, here.host.log)("postgresql.settings-not-seen", {});
   }
 
-  /** Asks the server nothing unless the files have changed, because it may not answer any more. */
-  private async publishItems(): Promise<void> {
-    if (!(await haveChanged(this.server.here, this.items?.all))) return;
-    // A refresh that is under way may have read the files before the change.
-    if (this.chore.isRunning()) await this.refresh();
-    await this.refresh();
+  private async isSeenByStandbys(signal: AbortSignal): Promise<boolean> {
+    const { here, observer } = this.server;
+    const digests = await Promise.all(
+      (observer.last?.followerAddresses ?? []).map((address) => digestSeenAt(here, address, signal)),
+    );
+    return digests.every((digest) => digest === this.digest);
   }
 
   private async write(signal: AbortSignal): Promise<void> {

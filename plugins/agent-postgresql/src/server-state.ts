@@ -15,7 +15,7 @@ export const STATE = `select pg_is_in_recovery() as "isStandby", position::float
   (select array_agg(slot_name::text order by slot_name) filter (where ${IS_SUBSCRIBED} and (${IS_SYNCED} or not pg_is_in_recovery())) as subscribers,
     bool_or(${FAILS_OVER}) is true as "hasFailoverSlots" from pg_replication_slots as slot) as slots,
   lateral (select json_object_agg(application_name, greatest(position - (replay_lsn - '0/0'), 0)) as followers,
-    json_object_agg(application_name, flush_lsn - '0/0') as flushed from pg_stat_replication
+    json_object_agg(application_name, flush_lsn - '0/0') as flushed, array_agg(host(client_addr)) as "followerAddresses" from pg_stat_replication
     where usename = '${REPLICATION_ROLE}' and state = 'streaming' and replay_lsn is not null) as senders`;
 
 export interface ServerState {
@@ -43,4 +43,5 @@ export interface ServerState {
   /** By standby: the bytes that it has not applied, and the position that it has confirmed. */
   readonly followers: Readonly<Record<string, number>> | null;
   readonly flushed: Readonly<Record<string, number>> | null;
+  readonly followerAddresses: readonly string[] | null;
 }

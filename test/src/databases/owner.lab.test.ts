@@ -331,7 +331,8 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       });
 
     it("takes each setting along in switchovers that follow each other at once", async () => {
-      await healthy();
+      // The primary asks its standbys what they have seen, and they refuse this level.
+      await alter(await healthy(), "set default_transaction_isolation = serializable");
       for (const value of ["11MB", "12MB", "13MB", "7MB"]) {
         const primary = native.primary() as Machine;
         await alter(primary, `set work_mem = '${value}'`);
@@ -340,7 +341,9 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
           .toMatch(/^0/);
         await native.until("another primary", () => ![primary, undefined].includes(native.primary()));
         expect(await shown(native.primary() as Machine, "work_mem")).toBe(value);
+        expect(primary.logTail(40)).not.toContain("settings-not-seen");
       }
+      await alter(native.primary() as Machine, "reset default_transaction_isolation");
       await native.lab.systole("alpha", "clear", "db");
       // An earlier profile would give a standby that does not start the settings of that time.
       for (const standby of others(await healthy()))
