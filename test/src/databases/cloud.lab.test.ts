@@ -15,6 +15,10 @@ describeInLab("PostgreSQL in a cloud", () => {
   let cloud: LabCloud;
   let sinceMs: number;
   const isSafe = async (node: string) => (await native.view(node))?.isFailoverSafe;
+  const lacksApi = async (node: string) =>
+    new RegExp(`${node}.*would not deliver`).test(
+      (await native.lab.run("alpha", "status", "--check")).stdout,
+    );
 
   beforeAll(async () => {
     native = await NativeLab.withMachines();
@@ -45,6 +49,7 @@ describeInLab("PostgreSQL in a cloud", () => {
       expect((await native.lab.run("alpha", "move", "postgresql", "bravo")).code).toBe(1);
       expect((await native.lab.run("alpha", "node", "standby")).code).toBe(1);
       expect(await native.view("alpha")).toMatchObject({ primary: "alpha", term, isFailoverSafe: false });
+      expect(await lacksApi("bravo")).toBe(true);
     },
     LONG_MS,
   );
@@ -54,6 +59,8 @@ describeInLab("PostgreSQL in a cloud", () => {
     async () => {
       cloud.health = "good";
       await native.until("a safe failover", () => isSafe("alpha"));
+      // One standby makes it safe, and each asks the API again at its own time.
+      await native.until("bravo to reach the API", async () => !(await lacksApi("bravo")));
       await native.lab.systole("alpha", "move", "postgresql", "bravo");
       await native.writesAgain();
       expect(cloud.holderOf(FLOATING_IP)).toBe("bravo");
