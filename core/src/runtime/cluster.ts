@@ -36,7 +36,7 @@ import { EventLog } from "./event-log.js";
 import { fencingBy } from "./fencing/fencing-config.js";
 import { NodeFencing, type FenceDesk } from "./fencing/node-fencing.js";
 import { WatchdogDriver } from "./fencing/watchdog-driver.js";
-import { type Media, LINGER_MS } from "./media.js";
+import type { Media } from "./media.js";
 import {
   composeEngine,
   fenceDevicesOf,
@@ -467,11 +467,7 @@ class RunningCluster implements Cluster {
     this.obstacles.close();
     this.operations.close();
     await this.replicas.close();
-    // The media must stay open until the goodbye was sent.
-    await new Promise<void>(
-      (resolve) => void this.host.clock.wakeAt(this.host.clock.nowMs() + LINGER_MS, resolve),
-    );
-    this.media.close();
+    await this.media.close(this.host.clock, end.kind === "left");
     await this.fencingOthers.close();
     this.quorums.close();
     await this.notifications.close();

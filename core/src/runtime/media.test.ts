@@ -11,6 +11,7 @@ import {
   type MembershipInit,
   type Message,
 } from "../ports/index.js";
+import { JumpingClock } from "../testing/test-fixtures.js";
 import type { MediaInit } from "./media.js";
 import { mediaOver, RecordingTransport } from "./testkit/recorded-media.js";
 
@@ -132,7 +133,7 @@ describe("a medium", () => {
     expect(transport.kinds).toEqual(["pulse", "word"]);
   });
 
-  it("may report a disconnected node and dropped frames, which has no other effect", () => {
+  it("may report a disconnected node and dropped frames, which has no other effect", async () => {
     const hints: string[] = [];
     const { transport, received, media, events } = mediaOf({
       hinted: (link, node) => hints.push(`${link} ${node}`),
@@ -142,7 +143,8 @@ describe("a medium", () => {
     expect(hints).toEqual(["eth0 cluster1"]);
     expect(media.counters().framesRefused).toEqual({ retained: 1 });
     expect(events.map(({ name }) => name)).toEqual(["frame.refused"]);
-    media.close();
+    const clock = new JumpingClock();
+    await clock.until(media.close(clock, false));
     transport.receiver?.hinted?.("cluster1");
     expect([hints.length, received.length]).toEqual([1, 0]);
   });

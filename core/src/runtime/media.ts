@@ -3,8 +3,10 @@
 import { type FieldsOf, newEvent } from "../events/index.js";
 import {
   claimsSealed,
+  pause,
   textField,
   type Authenticator,
+  type Clock,
   type EngineEvent,
   type FrameKind,
   type Message,
@@ -47,6 +49,12 @@ export interface MediaInit extends FramingInit {
 /** A replayed frame says nothing about the present, and the owner of a revoked key is no peer any more. */
 const OTHER_KEY: ReadonlySet<string> = new Set(["unknown-key", "mismatch", "not-for-us", "not-sealed"]);
 
+/** Nobody can ask a node that has left for a lost message, and a peer that misses its goodbye takes it for silent, and fences it. */
+const GOODBYE_REPEATS = 4;
+
+/** How long the media stay open after each of the last messages, so that it is sent. */
+const LINGER_MS = 20;
+
 export class Media {
   private sent = 0;
   private receivedFrames = 0;
@@ -58,6 +66,7 @@ export class Media {
   /** By exclusive medium: the node that was heard on it. */
   private readonly farEnds = new Map<string, string>();
   private open = true;
+  private lastSent: Parameters<Media["send"]> | undefined;
   /** A sealed frame that only an older node would send in one piece has arrived since the last greeting. */
   private greetsWhole = false;
 
@@ -102,6 +111,7 @@ export class Media {
    */
   send(message: Message, links: readonly string[] | undefined, to?: string, whole = false): void {
     if (!this.open) return;
+    this.lastSent = [message, links, to, whole];
     const type = textField(message, "t");
     // Calls between daemons would fill a serial line, and status messages would wait behind them.
     const isBulk = type === "NS_systole_call";
@@ -117,8 +127,16 @@ export class Media {
     for (const { to, bytes } of frames) void this.transmit(to, bytes, kind);
   }
 
-  /** Stops sending and receiving. */
-  close(): void {
+  /** Stops sending and receiving. `hasLeft`: the last message was this node's goodbye, which is repeated first. */
+  async close(clock: Clock, hasLeft: boolean): Promise<void> {
+    const linger = (): Promise<void> => pause(clock, LINGER_MS, new AbortController().signal);
+    const goodbye = this.lastSent;
+    await linger();
+    if (hasLeft && goodbye !== undefined)
+      for (let repeats = 0; repeats < GOODBYE_REPEATS; repeats++) {
+        this.send(...goodbye);
+        await linger();
+      }
     this.open = false;
   }
 
@@ -231,6 +249,3 @@ export class Media {
     this.init.event(newEvent("frame.refused", fields));
   }
 }
-
-/** How long the media stay open after the goodbye. */
-export const LINGER_MS = 20;

@@ -2,6 +2,7 @@
 import { checkCluster, createCluster, type Cluster, type ClusterModel } from "@systole/core";
 import { Pulse, ResourceAgent, Transport, type Plugin } from "@systole/core/ports";
 import authClassic from "@systole/auth-classic";
+import membershipSwim from "@systole/membership-swim";
 import { definePlugin } from "@systole/sdk";
 import { MemoryHub, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { beforeEach, describe, expect, it } from "vitest";
@@ -56,7 +57,7 @@ async function start(
   const pulsesMs: number[] = [];
   const log = new RecordingLogger();
   const host = { ...memoryHost(clock, self.length), logger: log };
-  const plugins = [authClassic, memoryPlugin(self, running, pulsesMs, mediumStartMs)];
+  const plugins = [authClassic, membershipSwim, memoryPlugin(self, running, pulsesMs, mediumStartMs)];
   const model = modelWith(self, { plugins: [signedWith(key), { use: "memory" }], ...changes });
   const cluster = await createCluster(model, plugins, host);
   await cluster.start(new AbortController().signal);
@@ -148,6 +149,21 @@ describe("a cluster of two nodes", () => {
     const alone = clock.pending;
     await pass(clock, 1000);
     expect(clock.pending).toBeLessThanOrEqual(alone);
+  });
+
+  it.each(["heartbeat", "swim"])("hears a goodbye although frames are lost, with %s", async (membership) => {
+    const plugins = [signedWith(), { use: "memory" }, { use: "membership-swim" }];
+    const changes = { plugins, providers: { ...modelWith("master").providers, membership } };
+    const master = await start("master", undefined, changes);
+    const cluster1 = await start("cluster1", undefined, changes);
+    await pass(clock, 3000);
+    hub.cut("cluster1", "master");
+    void cluster1.cluster.request({ kind: "stop" });
+    await pass(clock, 70);
+    expect(master.cluster.view().nodes[1]).toMatchObject({ state: "active" });
+    hub.heal();
+    await pass(clock, 3000);
+    expect(master.cluster.view().nodes[1]).toMatchObject({ state: "dead", reason: "stopped" });
   });
 
   it("refuses frames that are not signed with its key, counts them, and logs them at a bounded rate", async () => {
