@@ -75,6 +75,10 @@ export function toPrimary(here: Installation, route: Route, more: Settings = {})
   });
 }
 
+function psql(connection: string, statement: string): readonly string[] {
+  return ["psql", "-XAtqw", "-d", connection, "-c", statement];
+}
+
 /** If clients have taken all connections, this uses one for replication, unless it `isOrdinary`. */
 export async function askPrimary(
   here: Installation,
@@ -84,9 +88,7 @@ export async function askPrimary(
   { timeoutMs = 60_000, isOrdinary = false } = {},
 ): Promise<string> {
   const ask = (more: Settings): Promise<string> =>
-    here.program(["psql", "-XAtqw", "-d", toPrimary(here, route, more), "-c", statement], signal, {
-      timeoutMs,
-    });
+    here.program(psql(toPrimary(here, route, more), statement), signal, { timeoutMs });
   await preparePassword(here);
   return ask({}).catch((error: unknown) =>
     isOrdinary ? Promise.reject(error) : ask({ replication: "database" }),
@@ -102,7 +104,7 @@ export async function digestSeenAt(
   const route = await routeTo(here, { addresses: [address] }, signal);
   const connection = toPrimary(here, route, { target_session_attrs: "any" });
   const query = `select convert_from(pg_read_binary_file('${SEEN_FILE}', 0, 100, true), 'SQL_ASCII')`;
-  return here.program(["psql", "-XAtqw", "-d", connection, "-c", query], signal).catch(() => undefined);
+  return here.program(psql(connection, query), signal).catch(() => undefined);
 }
 
 export async function logOfPrimary(

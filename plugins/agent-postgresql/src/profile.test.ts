@@ -101,6 +101,13 @@ it("lets the server stop half a minute after a change that a standby does not re
   expect(log.of("postgresql.settings-not-seen")).toHaveLength(1);
 });
 
+it("does not say that it stops the server when the stop is cancelled", async () => {
+  const { log, writer, alter } = await newPrimary(1e9);
+  alter("7MB");
+  await writer.handOver(AbortSignal.timeout(100));
+  expect(log.of("postgresql.settings-not-seen")).toEqual([]);
+});
+
 it("lets the server stop when it cannot write its profile", async () => {
   const { seen, alter, handOver } = await newPrimary();
   seen.onFacts = () => Promise.reject(new Error("the server refuses the query"));

@@ -141,7 +141,7 @@ export class ProfileWriter {
       } while (!limit.aborted && this.chore.failure === undefined);
       return false;
     };
-    if (!(await waitFor(untilSeen(), { signal: limit })))
+    if (!(await waitFor(untilSeen(), { signal: limit })) && !signal.aborted)
       eventReporter(EVENTS, here.host.log)("postgresql.settings-not-seen", {});
   }
 
