@@ -36,7 +36,7 @@ import { EventLog } from "./event-log.js";
 import { fencingBy } from "./fencing/fencing-config.js";
 import { NodeFencing, type FenceDesk } from "./fencing/node-fencing.js";
 import { WatchdogDriver } from "./fencing/watchdog-driver.js";
-import type { Media } from "./media.js";
+import type { Media, Outgoing } from "./media.js";
 import {
   composeEngine,
   fenceDevicesOf,
@@ -397,7 +397,8 @@ class RunningCluster implements Cluster {
         this.sift(event, (sifted) => this.emit(sifted));
       },
       happened: (happening) => this.services.access.publish(happening),
-      left: (clean) => void this.close(clean ? leftCleanly : leftStuck(this.engine.view().groups)),
+      left: (clean, goodbye) =>
+        void this.close(clean ? leftCleanly : leftStuck(this.engine.view().groups), goodbye),
       stepped: () => this.replicas.look(),
       halt: (violations) => void this.halt(violations),
     });
@@ -459,7 +460,7 @@ class RunningCluster implements Cluster {
     await this.close({ kind: "halted", reason: violations.join("; ") });
   }
 
-  private async close(end: ClusterEnd): Promise<void> {
+  private async close(end: ClusterEnd, goodbye: readonly Outgoing[] = []): Promise<void> {
     this.successor.renounce();
     if (end.kind === "left") this.host.observer?.left?.();
     this.watchdog?.close();
@@ -467,7 +468,7 @@ class RunningCluster implements Cluster {
     this.obstacles.close();
     this.operations.close();
     await this.replicas.close();
-    await this.media.close(this.host.clock, end.kind === "left");
+    await this.media.close(this.host.clock, goodbye);
     await this.fencingOthers.close();
     this.quorums.close();
     await this.notifications.close();

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import type { OperatorRequest } from "../ports/index.js";
+import { type OperatorRequest, textMessage } from "../ports/index.js";
 import { newEngine } from "../testing/test-fixtures.js";
 import { Driver, type EffectHandlers } from "./engine-driver.js";
 
@@ -43,4 +43,17 @@ it("asks the engine for its deadline once for a batch of results", () => {
   for (let id = 1; id < 100; id += 1) driver.input({ kind: "agent.reported", id, result, moreFollow: true });
   driver.input({ kind: "agent.reported", id: 100, result });
   expect(deadline).toHaveBeenCalledTimes(1);
+});
+
+it("takes all frames of the last step for the goodbye, because a status that is due follows it", () => {
+  const [engine, left] = [newEngine(), vi.fn<EffectHandlers["left"]>()];
+  const clock = { nowMs: () => 0, wallMs: () => 0, wakeAt: () => ignore };
+  const driver = new Driver(engine, clock, { ...HANDLERS, left });
+  driver.start();
+  const frames = ["shutdone", "status"].map(
+    (t) => ({ kind: "frame.send", message: textMessage({ t }) }) as const,
+  );
+  vi.spyOn(engine, "step").mockReturnValue([...frames, { kind: "left", clean: true }]);
+  driver.input({ kind: "tick" });
+  expect(left.mock.calls).toEqual([[true, frames]]);
 });

@@ -15,11 +15,12 @@ import type { FenceTerms } from "./fencing/fencing.js";
 
 export type { Answer };
 
+type FrameEffect = Extract<EngineEffect, { readonly kind: "frame.send" }>;
 export type WatchdogEffect = Extract<EngineEffect, { readonly kind: `watchdog.${string}` | "mailbox.clear" }>;
 
 /** Carries out the effects of the engine. */
 export interface EffectHandlers {
-  send(frame: Extract<EngineEffect, { readonly kind: "frame.send" }>): void;
+  send(frame: FrameEffect): void;
   runAgent(id: number, order: AgentOrder): void;
   cancelAgent(id: number): void;
   fence(id: number, node: string, why: string, terms: FenceTerms): void;
@@ -36,7 +37,8 @@ export interface EffectHandlers {
   beforeTick?(): void;
   /** The engine has taken inputs. */
   stepped?(): void;
-  left(clean: boolean): void;
+  /** `goodbye`: the frames of its last step. */
+  left(clean: boolean, goodbye: readonly FrameEffect[]): void;
   halt(violations: readonly string[]): void;
 }
 
@@ -92,7 +94,7 @@ export class Driver {
       for (let next = this.queue.shift(); next !== undefined && !this.stopped; next = this.queue.shift()) {
         const effects = this.engine.step(next, this.clock.nowMs(), this.clock.wallMs());
         for (const effect of effects) {
-          this.perform(effect);
+          this.perform(effect, effects);
           // A stop could write to a disk that another node uses.
           if (effect.kind === "watchdog.reset") break;
         }
@@ -162,7 +164,7 @@ export class Driver {
     );
   }
 
-  private perform(effect: EngineEffect): void {
+  private perform(effect: EngineEffect, ofStep: readonly EngineEffect[]): void {
     switch (effect.kind) {
       case "frame.send":
         return this.handlers.send(effect);
@@ -200,7 +202,10 @@ export class Driver {
         return;
       }
       case "left":
-        this.handlers.left(effect.clean);
+        this.handlers.left(
+          effect.clean,
+          ofStep.filter((one) => one.kind === "frame.send"),
+        );
         return this.stop();
       case "halt":
         this.handlers.halt(effect.violations);

@@ -144,7 +144,7 @@ describe("a medium", () => {
     expect(media.counters().framesRefused).toEqual({ retained: 1 });
     expect(events.map(({ name }) => name)).toEqual(["frame.refused"]);
     const clock = new JumpingClock();
-    await clock.until(media.close(clock, false));
+    await clock.until(media.close(clock, []));
     transport.receiver?.hinted?.("cluster1");
     expect([hints.length, received.length]).toEqual([1, 0]);
   });

@@ -55,6 +55,14 @@ const GOODBYE_REPEATS = 4;
 /** How long the media stay open after each of the last messages, so that it is sent. */
 const LINGER_MS = 20;
 
+/** The arguments of `Media.send`. */
+export interface Outgoing {
+  readonly message: Message;
+  readonly links?: readonly string[] | undefined;
+  readonly to?: string | undefined;
+  readonly whole?: boolean | undefined;
+}
+
 export class Media {
   private sent = 0;
   private receivedFrames = 0;
@@ -66,7 +74,6 @@ export class Media {
   /** By exclusive medium: the node that was heard on it. */
   private readonly farEnds = new Map<string, string>();
   private open = true;
-  private lastSent: Parameters<Media["send"]> | undefined;
   /** A sealed frame that only an older node would send in one piece has arrived since the last greeting. */
   private greetsWhole = false;
 
@@ -111,7 +118,6 @@ export class Media {
    */
   send(message: Message, links: readonly string[] | undefined, to?: string, whole = false): void {
     if (!this.open) return;
-    this.lastSent = [message, links, to, whole];
     const type = textField(message, "t");
     // Calls between daemons would fill a serial line, and status messages would wait behind them.
     const isBulk = type === "NS_systole_call";
@@ -127,14 +133,13 @@ export class Media {
     for (const { to, bytes } of frames) void this.transmit(to, bytes, kind);
   }
 
-  /** Stops sending and receiving. `hasLeft`: the last message was this node's goodbye, which is repeated first. */
-  async close(clock: Clock, hasLeft: boolean): Promise<void> {
+  /** Stops sending and receiving. A goodbye, which was sent once, is repeated first. */
+  async close(clock: Clock, goodbye: readonly Outgoing[]): Promise<void> {
     const linger = (): Promise<void> => pause(clock, LINGER_MS, new AbortController().signal);
-    const goodbye = this.lastSent;
     await linger();
-    if (hasLeft && goodbye !== undefined)
+    if (goodbye.length > 0)
       for (let repeats = 0; repeats < GOODBYE_REPEATS; repeats++) {
-        this.send(...goodbye);
+        for (const { message, links, to, whole } of goodbye) this.send(message, links, to, whole);
         await linger();
       }
     this.open = false;
