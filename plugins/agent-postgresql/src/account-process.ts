@@ -19,7 +19,7 @@ export interface Identity {
 
 /** The child changes its user itself, because the account may be unable to execute this Node.js. It offers `calls`, and those of node:fs/promises. */
 const PROGRAM = `
-const { constants: { O_NONBLOCK, O_RDONLY, O_WRONLY }, promises: fs } = require("node:fs");
+const { constants: { O_NONBLOCK, O_RDONLY, O_WRONLY }, promises: fs, readFileSync, renameSync, statSync } = require("node:fs");
 const { user, uid, gid, nice } = JSON.parse(process.argv[1]);
 // Otherwise the account could open a debugger with this signal.
 process.on("SIGUSR1", () => {});
@@ -43,6 +43,12 @@ async function store(file, text) {
   await file.truncate(Buffer.byteLength(text));
   await file.sync();
 }
+// ALTER SYSTEM writes PATH.tmp, flushes it, and renames it. An older one is left from a crash.
+function isStill(path, text) {
+  const stat = (one) => statSync(one, { throwIfNoEntry: false });
+  if (Math.abs(Date.now() - (stat(path + ".tmp")?.mtimeMs ?? 0)) < 1000) return false;
+  return (stat(path) ? readFileSync(path, { encoding: "utf8", flag: O_RDONLY | O_NONBLOCK }) : "") === text;
+}
 const held = new Map();
 const calls = {
   read: (path, bytes, isEnd) => withFile(path, O_RDONLY | O_NONBLOCK, async (file) => {
@@ -52,11 +58,15 @@ const calls = {
   }),
   overwrite: (path, text) => withFile(path, O_WRONLY | O_NONBLOCK, (file) => store(file, text)),
   touch: (path) => withFile(path, O_RDONLY | O_NONBLOCK, (file) => file.utimes(new Date(), new Date()).then(() => file.sync())),
-  async replace(path, text, mode) {
+  async replace(path, text, mode, former) {
     await fs.rm(path + ".new", { force: true });
     await withFile(path + ".new", "wx", (file) => file.chmod(mode).then(() => store(file, text)));
-    await fs.rename(path + ".new", path);
+    if (former === undefined) await fs.rename(path + ".new", path);
+    // Nothing may come between the look and the rename.
+    else if (isStill(path, former)) renameSync(path + ".new", path);
+    else return fs.rm(path + ".new").then(() => false);
     await withFile(require("node:path").dirname(path), O_RDONLY, (directory) => directory.sync());
+    return true;
   },
   async hold(path, flags) {
     const file = await fs.open(path, flags);

@@ -137,6 +137,11 @@ export class Account {
     }, path);
   }
 
+  /** For a file that the server writes too. Returns false, and changes nothing, if it does not have the `former` text any more. */
+  replace(path: string, former: string, text: string): Promise<boolean> {
+    return writes.run(() => this.call<boolean>("replace", path, text, 0o600, former), path);
+  }
+
   /** For the operator's files, which keep their owner, their mode and the links to them. */
   edit(path: string, text: string): Promise<void> {
     return writes.run(async () => {

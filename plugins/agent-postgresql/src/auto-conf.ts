@@ -22,6 +22,8 @@ const DETACHED = {
 const FEEDBACK = { hot_standby_feedback: "YES" };
 
 const LINE = /^[ \t]*([\w.]+)[ \t]*=?[ \t]*(?:'((?:[^'\\\n]|\\.|'')*)'|([^\s#]*)).*\n?/gm;
+/** Then the file is written regardless: a role must not wait for an endless series of ALTER SYSTEM. */
+const MOST_ATTEMPTS = 100;
 const edits = new Mutex();
 
 export const autoFile = ({ data }: Paths): string => join(data, "postgresql.auto.conf");
@@ -56,7 +58,7 @@ export function writeRole(here: Installation, role: Settings): Promise<boolean> 
   return edit(here, (text) => {
     const entries = [...text.matchAll(LINE)].map(entryOf);
     const inForce = new Map(entries);
-    // The order of the lines is no reason to write, which could undo an ALTER SYSTEM of that moment.
+    // ALTER SYSTEM changes the order of the lines, which is no reason to write.
     const isSo =
       Object.entries(role).every(([name, value]) => inForce.get(name) === value) &&
       entries.every(([name, value]) => role[name] === value || !isOfRole(name, value));
@@ -112,7 +114,16 @@ function without(text: string, isMeant: (name: string, value: string) => boolean
     .replace(/(?<=[^\n])$/, "\n");
 }
 
+/** The server's lock on the file is out of reach, so an edit begins anew if ALTER SYSTEM has come in between. */
 function edit({ account, paths }: Installation, change: (text: string) => string): Promise<boolean> {
   const path = autoFile(paths);
-  return edits.run(async () => account.write(path, change((await account.read(path)) ?? "")), path);
+  return edits.run(async () => {
+    for (let attempt = 1; ; attempt += 1) {
+      const former = (await account.read(path)) ?? "";
+      const text = change(former);
+      if (text === former) return attempt > 1;
+      if (attempt === MOST_ATTEMPTS) return account.write(path, text);
+      if (await account.replace(path, former, text)) return true;
+    }
+  }, path);
 }

@@ -1,9 +1,17 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, userInfo } from "node:os";
 import { NodeProcesses } from "@systole/core/node";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { alteredSettings, standbyRole, writeRole } from "./auto-conf.js";
-import { mergeItems, noteChanges, otherFiles, settleChanges, writeBase } from "./configuration.js";
+import {
+  mergeItems,
+  noteChanges,
+  otherFiles,
+  restoreOwnItems,
+  saveOwnItems,
+  settleChanges,
+  writeBase,
+} from "./configuration.js";
 import { type Host, Installation, type Paths } from "./installation.js";
 
 const { signal } = new AbortController();
@@ -25,6 +33,16 @@ async function formerPrimary(values: readonly (string | undefined)[]) {
     await noteChanges(here, await alteredSettings(here));
   }
   return here;
+}
+
+async function rewind(here: Installation, source: Installation) {
+  await saveOwnItems(here);
+  for (const name of ["postgresql.auto.conf", "systole.settings", "systole.changes", "more.conf"]) {
+    const text = await source.account.read(`${source.paths.data}/${name}`);
+    if (text === undefined) rmSync(`${here.paths.data}/${name}`, { force: true });
+    else writeFileSync(`${here.paths.data}/${name}`, text);
+  }
+  await restoreOwnItems(here);
 }
 
 it("takes the primary's changes, keeps its own, and undoes what PostgreSQL cannot read", async () => {
@@ -79,11 +97,15 @@ it.each([
     has: "7",
     ends: "4",
   },
-])("a former primary $what", async ({ own, had, has, ends }) => {
-  const here = await formerPrimary(own);
-  await settleChanges(here, had ? { work_mem: had } : {});
-  await mergeItems(here, has ? { work_mem: has } : {}, signal);
-  expect(await alteredSettings(here)).toEqual({ work_mem: ends });
+])("a former primary $what, with or without a rewind", async ({ own, had, has, ends }) => {
+  for (const isRewound of [false, true]) {
+    const here = await formerPrimary(own);
+    const successor = await formerPrimary([had, has]);
+    if (isRewound) await rewind(here, successor);
+    await settleChanges(here, had ? { work_mem: had } : {});
+    await mergeItems(here, has ? { work_mem: has } : {}, signal);
+    expect(await alteredSettings(here)).toEqual({ work_mem: ends });
+  }
 });
 
 it("takes the next value of a setting that came with a copy of the primary", async () => {
@@ -92,4 +114,37 @@ it("takes the next value of a setting that came with a copy of the primary", asy
   await settleChanges(here, { work_mem: "4" });
   await mergeItems(here, { work_mem: "9" }, signal);
   expect(await alteredSettings(here)).toEqual({ work_mem: "9" });
+});
+
+it("keeps what only it has changed through a rewind, and gets the rest from the primary", async () => {
+  const [{ data, here }, primary] = [newCopy(), newCopy()];
+  await writeBase(here, { set: "1", reset: "1", other: "1", "./more.conf": "a = 1" });
+  writeFileSync(`${data}/postgresql.auto.conf`, "set = 2\nadded = 2\nother = 1\n");
+  writeFileSync(`${data}/more.conf`, "a = 2");
+  writeFileSync(`${primary.data}/postgresql.auto.conf`, "set = 1\nreset = 1\nother = 3\n");
+  writeFileSync(`${primary.data}/more.conf`, "a = 1");
+  await rewind(here, primary.here);
+  expect(await alteredSettings(here)).toEqual({ set: "2", added: "2", other: "3" });
+  expect(readFileSync(`${data}/more.conf`, "utf8")).toBe("a = 2");
+});
+
+it.each([
+  { what: "stays", slot: "", isSlow: false },
+  { what: "changes", slot: "next", isSlow: false },
+  { what: "changes before the server has renamed its file", slot: "next", isSlow: true },
+])("loses neither an ALTER SYSTEM of that moment nor its role, which $what", async ({ slot, isSlow }) => {
+  const { data, here } = newCopy();
+  const [file, read] = [`${data}/postgresql.auto.conf`, here.account.read.bind(here.account)];
+  await writeRole(here, standbyRole("host=alpha"));
+  const steps = [
+    () => writeFileSync(`${file}.tmp`, `${readFileSync(file, "utf8")}work_mem = '7MB'\n`),
+    () => renameSync(`${file}.tmp`, file),
+  ];
+  vi.spyOn(here.account, "read").mockImplementation((path) =>
+    read(path).finally(() => steps.splice(0, isSlow ? 1 : 2).forEach((step) => step())),
+  );
+  await writeRole(here, standbyRole("host=alpha", slot));
+  expect(await alteredSettings(here)).toEqual({ work_mem: "7MB" });
+  expect(steps).toEqual([]);
+  expect(await writeRole(here, standbyRole("host=alpha", slot))).toBe(false);
 });

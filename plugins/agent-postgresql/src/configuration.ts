@@ -25,6 +25,7 @@ select (select coalesce(jsonb_object_agg(lower(name), setting order by seqno), '
 /** A copy or rewind brings that of the primary. */
 const baseFile = ({ data }: Paths): string => join(data, "systole.settings");
 const changesFile = ({ data }: Paths): string => join(data, "systole.changes");
+const ownFile = ({ work }: Paths): string => join(work, "before-rewind.json");
 const isFile = (key: string): boolean => key.startsWith("./");
 
 export interface Configuration {
@@ -107,6 +108,38 @@ export async function settleChanges(here: Installation, baseOfPrimary?: Settings
     Object.fromEntries([...base.filter((one) => !isChanged(one)), ...agreed.filter(isChanged)]),
   );
   await here.account.remove(changesFile(here.paths));
+}
+
+/** What only this copy may have. A value of null: it has removed the item. */
+interface OwnItems {
+  readonly changes: readonly string[];
+  readonly values: Readonly<Record<string, string | null>>;
+}
+
+/** Before a rewind, which replaces all files with the primary's. */
+export async function saveOwnItems(here: Installation): Promise<void> {
+  const [base, changes] = [await readBase(here), await readChanges(here)];
+  const items = await itemsOf(here, [...Object.keys(base ?? {}), ...changes]);
+  const keys = Object.keys({ ...base, ...items }).filter(
+    (key) => base !== undefined && base[key] !== items[key],
+  );
+  const own = [...changes, ...keys].filter((key) => isInData(key) && isText(items[key]));
+  const saved: OwnItems = {
+    changes,
+    values: Object.fromEntries(own.map((key) => [key, items[key] ?? null])),
+  };
+  await here.account.write(ownFile(here.paths), JSON.stringify(saved));
+}
+
+/** After a rewind. The next merge treats them as if there had been none. */
+export async function restoreOwnItems(here: Installation): Promise<void> {
+  await settleChanges(here);
+  const saved = parsedJson((await here.account.textOf(ownFile(here.paths))) ?? "") as OwnItems | undefined;
+  if (saved === undefined) return;
+  const items = await itemsOf(here, Object.keys(saved.values));
+  for (const [key, value] of Object.entries(saved.values))
+    if (items[key] !== (value ?? undefined)) await writeItem(here, key, value ?? undefined);
+  await here.account.write(changesFile(here.paths), JSON.stringify(saved.changes));
 }
 
 /** Resolves to whether the server must reload. */

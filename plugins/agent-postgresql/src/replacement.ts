@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { type CopySource, defineEvent, eventReporter, lastWords } from "@systole/sdk";
 import type { Archive } from "./archive.js";
 import { BackgroundJob } from "./background-job.js";
-import { settleChanges } from "./configuration.js";
+import { restoreOwnItems, saveOwnItems, settleChanges } from "./configuration.js";
 import { canSpare, controlData, kept, spaceAt, timeStamp } from "./data-directory.js";
 import { setStartedAtBoot } from "./debian.js";
 import { identityOf, markComplete, markIncomplete, OWN_LABEL } from "./identity.js";
@@ -105,6 +105,7 @@ export class Replacement {
       if (fork < start) return this.giveUp(`${source.node} does not have the log that it needs`);
       const end = positionOf(control["Minimum recovery ending location"]);
       await this.keepLog(fork, end, segmentBytes, signal).catch(() => signal.throwIfAborted());
+      await saveOwnItems(here);
       await markIncomplete(here);
       const options = [
         `--source-server=${toPrimary(here, route)}`,
@@ -123,7 +124,7 @@ export class Replacement {
       if (isUnchanged && /connection/.test(output)) throw new Error(reason);
       return this.giveUp(reason);
     }
-    await settleChanges(here);
+    await restoreOwnItems(here);
     // It is consistent only when it has applied the log up to the end of the rewind.
     await server.start(source, signal).catch(() => signal.throwIfAborted());
     const stall = new Stall(here);

@@ -127,6 +127,28 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await passesCheck();
   });
 
+  it("names a setting that the next primary has missed, also after a rewind", LONG, async () => {
+    const former = primary();
+    const cable = { kind: "isolate", node: former.name } as const;
+    await native.lab.inject(cable);
+    await native.sql(former, "alter system set work_mem = '7MB'");
+    await native.sql(former, "set synchronous_commit = local; create table diverged (); checkpoint");
+    await native.lab.power.switchOff(former.name);
+    await native.lab.end(cable);
+    await native.writesAgain();
+    await native.lab.power.switchOn(former.name);
+    await native.until("the problem", async () =>
+      (await native.lab.run(former.name, "status")).stdout.includes("the primary's setting work_mem"),
+    );
+    expect(former.logTail(100)).toContain("replica.rewound");
+    expect(await native.sql(former, "show work_mem")).toBe("7MB");
+    await alter("set work_mem = '7MB'");
+    await passesCheck();
+    await alter("reset work_mem");
+    await native.until("the reset", async () => (await native.sql(former, "show work_mem")) === "4MB");
+    await passesCheck();
+  });
+
   it("does not restart into a limit with which no standby could follow", LONG, async () => {
     await alter("set max_wal_senders = 0");
     expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*max_wal_senders is 0/);
