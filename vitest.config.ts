@@ -39,8 +39,6 @@ function kind(
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    // Keeps transformed files in node_modules for the next run.
-    experimental: { fsModuleCache: true },
     projects: [
       kind(".test.ts", {
         name: "unit",

@@ -41,7 +41,7 @@ function packageOf(file) {
 const PROGRAMS = [
   {
     name: "run",
-    // With CommonJS, Node.js 20 can keep the compiled code: see run-bundled.ts.
+    // With CommonJS, Node.js can keep the compiled code: see run-bundled.ts.
     form: "cjs",
     entry: "daemon/dist/daemon.js",
     groups: [{ name: "daemon", tags: ["$initial"] }],
@@ -160,8 +160,12 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
   const bundle = await rolldown({
     input: { [name]: join(root, entry) },
     external: EXTERNAL,
-    // The daemon loads at its start what a command loads late.
-    checks: { ineffectiveDynamicImport: name !== "run" },
+    checks: {
+      // The daemon loads at its start what a command loads late.
+      ineffectiveDynamicImport: name !== "run",
+      // `groups` decide which modules share a file.
+      ineffectiveChunkOptimization: false,
+    },
     platform: "node",
     // The daemon shares modules with the commands, but parses no command line.
     treeshake: { moduleSideEffects: [{ test: /\/node_modules\/commander\//, sideEffects: false }] },

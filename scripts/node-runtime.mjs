@@ -1,7 +1,7 @@
-// Installs a release line of Node.js in node_modules/.cache, for packages and tests.
-// Usage: node scripts/node-runtime.mjs [LINE] [--installed]
-// Prints the path of a `node` of that line, by default the line of the packages. It takes one that is there, then conda-forge's if micromamba is
-// installed, then the official build. With --installed it installs nothing, and prints the running Node.js if the line is missing.
+// Installs the Node.js of the packages in node_modules/.cache.
+// Usage: node scripts/node-runtime.mjs
+// Prints the path of its `node`. It takes one that is there, then conda-forge's if micromamba is installed, then the official build. The running
+// Node.js may lack the license that a package needs.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
@@ -10,7 +10,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { PackageFailure, reportFailure, root, run, write } from "./package-tools.mjs";
 
 /** The release line of Node.js that packages bring. */
-export const PACKAGED_LINE = "24";
+export const PACKAGED_LINE = "26";
 
 const { NODEJS_ORG_MIRROR, SYSTOLE_NODE_KEYRING, SYSTOLE_NODE_CACHE } = process.env;
 const CACHE = resolve(SYSTOLE_NODE_CACHE || join(root, "node_modules/.cache/systole-node"));
@@ -100,22 +100,18 @@ export function installCondaForge(line) {
   return node;
 }
 
-/** @type {(args: string[]) => string} */
-function nodeFor(args) {
-  const [line = PACKAGED_LINE, ...others] = args.filter((word) => word !== "--installed");
-  if (!/^\d+$/.test(line) || others.length > 0)
-    throw new PackageFailure("usage: node scripts/node-runtime.mjs [LINE] [--installed]");
-  if (process.versions.node.startsWith(`${line}.`)) return process.execPath;
+/** @type {(line: string) => string} */
+function nodeFor(line) {
   const cached = ["official", "conda-forge"]
     .map((source) => join(CACHE, `${source}-${line}/bin/node`))
     .find(isInstalled);
-  if (cached !== undefined || args.includes("--installed")) return cached ?? process.execPath;
+  if (cached !== undefined) return cached;
   return isInstalled("micromamba") ? installCondaForge(line) : installOfficial(line);
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   try {
-    console.log(nodeFor(process.argv.slice(2)));
+    console.log(nodeFor(PACKAGED_LINE));
   } catch (error) {
     reportFailure(error);
   }

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 cache=$PWD/node_modules/.cache/systole-systemd
 TOOLS="debootstrap systemd-container dpkg-dev rpm podman buildah crun iproute2"
 # What a test may install on a machine.
-OFFERED="nftables nginx haproxy curl"
+OFFERED="libatomic1 nftables nginx haproxy curl"
 OFFERED_ON_12="postgresql libpam-systemd logrotate resource-agents nodejs rpm resource-agents-paf fence-agents ipmitool etcd-server ansible-core openssh-server"
 OFFERED_ON_12="$OFFERED_ON_12 apache2 caddy squid bind9 bind9-dnsutils postfix mosquitto mosquitto-clients redis-server certbot pebble openssl"
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
@@ -59,7 +59,7 @@ make_bootable() {
 rm -rf --one-file-system "$cache"
 mkdir -p "$cache"
 bootstrap base bookworm
-apt_in base install --download-only iproute2 nftables
+apt_in base install --download-only iproute2 libatomic1 nftables
 cp -a "$cache/base" "$cache/debian-12"
 make_bootable debian-12 "$OFFERED $OFFERED_ON_12"
 bootstrap debian-13 trixie

@@ -67,11 +67,10 @@ function run(what, command, args, env = {}) {
 
 function checkNode() {
   const required = JSON.parse(readFileSync(`${root}package.json`, "utf8")).engines.node;
-  const [major, minor] = required.replace(">=", "").split(".").map(Number);
-  const [ownMajor, ownMinor] = process.versions.node.split(".").map(Number);
-  if (ownMajor > major || (ownMajor === major && ownMinor >= minor)) return;
+  const major = Number(required.replace(">=", ""));
+  if (Number.parseInt(process.versions.node) >= major) return;
   throw new SetupFailure(
-    `Systole needs Node.js ${major}.${minor} or later, and this is ${process.versions.node} (${process.execPath}). ` +
+    `Systole needs Node.js ${major} or later, and this is ${process.versions.node} (${process.execPath}). ` +
       "Install a newer one, for example from https://nodejs.org/.",
   );
 }

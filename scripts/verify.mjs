@@ -1,8 +1,7 @@
 // `npm run verify`: runs every job whose last result is not green or no longer holds, and prints the state of all.
-import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { BUILD, JOBS, OTHER_LINE } from "./tests/parts.mjs";
+import { BUILD, JOBS } from "./tests/parts.mjs";
 import { currentRuntime, currentTree, logOf, Results } from "./tests/results.mjs";
 import { runJob } from "./tests/run-job.mjs";
 import { runJobs, saveTimes, slownessOf } from "./tests/run-jobs.mjs";
@@ -25,9 +24,7 @@ const SLOWEST = 10;
 
 /** @type {() => Results} */
 function currentResults() {
-  const args = ["scripts/node-runtime.mjs", OTHER_LINE, "--installed"];
-  const otherNode = execFileSync(process.execPath, args, { encoding: "utf8" }).trim();
-  return new Results(currentTree(), currentRuntime(otherNode));
+  return new Results(currentTree(), currentRuntime());
 }
 
 /**
@@ -133,8 +130,7 @@ function printTimes(jobs, results) {
 /** @type {(word: string, job: Job) => boolean} */
 function chooses(word, { part, name, inGate = false }) {
   if (word === "gate") return inGate;
-  if (PARTS.includes(word)) return part === word;
-  return part === `node-${OTHER_LINE}` ? name === word : name.includes(word);
+  return PARTS.includes(word) ? part === word : name.includes(word);
 }
 
 /** @type {() => Promise<number>} */

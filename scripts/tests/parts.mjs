@@ -33,9 +33,6 @@ const packaged = (formats) =>
   `node scripts/package-linux.mjs ${formats} --runtime "$(node scripts/node-runtime.mjs)"`;
 const SYSTEMD = ["scripts/prepare-systemd.sh", packaged("deb"), "scripts/install-on-disks.sh"];
 
-/** The tests of the gate also run with the other of the oldest and the newest supported Node.js. */
-export const OTHER_LINE = process.versions.node.startsWith("24.") ? "20" : "24";
-
 const IMPORTING = "core/src sdk/src witness/src sim/src plugins daemon/src test/src examples";
 export const STATIC_CHECKS = {
   layers: `node --max-semi-space-size=64 --no-turbo-inlining node_modules/.bin/depcruise ${IMPORTING} --config .dependency-cruiser.cjs`,
@@ -239,22 +236,5 @@ function jobsOf(suite) {
   }));
 }
 
-/** @type {(job: Job) => Job} */
-function withOtherNode(job) {
-  const install = `node scripts/node-runtime.mjs ${OTHER_LINE}`;
-  return {
-    ...job,
-    part: `node-${OTHER_LINE}`,
-    name: `${job.name} with Node.js ${OTHER_LINE}`,
-    needs: [install, ...job.needs],
-    command: ["sh", "-c", `PATH="$(dirname "$(${install})"):$PATH" exec "$@"`, "sh", ...job.command],
-    inGate: false,
-  };
-}
-
-const ownJobs = SUITES.flatMap(jobsOf);
 /** @type {readonly Job[]} */
-export const JOBS = [
-  ...ownJobs,
-  ...ownJobs.filter(({ inGate, files }) => inGate && files !== undefined).map(withOtherNode),
-];
+export const JOBS = SUITES.flatMap(jobsOf);

@@ -44,12 +44,12 @@ export function currentTree() {
 
 /**
  * What tests run on, one fact in a line. A result holds while all its facts do, so a package that is only added repeats nothing.
- * @type {(otherNode: string) => readonly string[]}
+ * @type {() => readonly string[]}
  */
-export function currentRuntime(otherNode) {
+export function currentRuntime() {
   const said = (program, ...args) => spawnSync(program, args, { encoding: "utf8" }).stdout ?? "";
   return [
-    ...new Set([process.version, said(otherNode, "--version").trim()].map((one) => `Node.js ${one}`)),
+    `Node.js ${process.version}`,
     `Linux ${release()}`,
     ...(said("dpkg-query", "-W", "-f", "package ${Package} ${Version}\n").match(/.+/g) ?? []),
     ...Object.entries(process.env).flatMap(([name, value]) =>

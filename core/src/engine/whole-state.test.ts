@@ -29,7 +29,7 @@ function copied(machine: Machine): Machine {
 }
 
 describe("a written state", () => {
-  it("restores any data", () => {
+  it("restores any data", async () => {
     const anything = fc.anything({ withMap: true, withSet: true, maxDepth: 3, withNullPrototype: false });
     const data = fc.oneof(
       anything,
@@ -41,7 +41,7 @@ describe("a written state", () => {
       machine.data = structuredClone(value);
       expect(copied(machine).data).toEqual(value);
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   it("keeps references to the same object, including objects that the machine was created with", () => {

@@ -30,7 +30,7 @@ const anyText = fc.oneof(
 );
 const latin1 = (text: string): Buffer => Buffer.from(text, "latin1");
 
-it.each([encodeNetstring, encodeString])("keeps any text in each kind of field: %o", (encode) => {
+it.each([encodeNetstring, encodeString])("keeps any text in each kind of field: %o", async (encode) => {
   const property = fc.property(anyText, (text) => {
     const inner = textMessage({ lines: `${text}\n${text}` });
     const message: Message = {
@@ -42,15 +42,15 @@ it.each([encodeNetstring, encodeString])("keeps any text in each kind of field: 
     };
     expect(decodeMessage(encode(message))).toMatchObject({ message });
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-it("writes received bytes as they were, so that their signature holds", () => {
+it("writes received bytes as they were, so that their signature holds", async () => {
   const property = fc.property(
     anyText.filter((text) => !isWide(text)),
     (bytes) => void expect(encodeText(decodeText(latin1(bytes), 0, bytes.length))).toBe(bytes),
   );
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 it("writes Latin-1, and UTF-8 that a plugin has encoded itself, as one byte for each character", () => {

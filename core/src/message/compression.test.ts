@@ -172,11 +172,11 @@ describe("compressed bytes", () => {
     expect(plain).toHaveLength(10_000_000);
   });
 
-  it("with any damage lead quickly to a result or a reason", () => {
+  it("with any damage lead quickly to a result or a reason", async () => {
     const reasons = new Set(["bad-compression", "uncompressed-too-large"]);
     const sample = fc.constantFrom(["zlib", good] as const, ["bz2", BZ2_CHILD] as const);
     const edit = fc.record({ at: fc.nat(200), cut: fc.nat(3), put: fc.uint8Array({ maxLength: 3 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(sample, fc.array(edit, { minLength: 1, maxLength: 4 }), ([named, bytesOf], edits) => {
         let damaged = [...bytesOf];
         for (const { at, cut, put } of edits)
@@ -188,9 +188,9 @@ describe("compressed bytes", () => {
     );
   });
 
-  it("that are random after a valid header lead to a result or a reason", () => {
+  it("that are random after a valid header lead to a result or a reason", async () => {
     const heads = { zlib: fromHex("789c"), bz2: fromHex("425a683131415926535900000000") };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom("zlib", "bz2"), fc.uint8Array({ maxLength: 400 }), (named, tail) => {
         const head = heads[named as keyof typeof heads];
         const plain = decompress(named, new Uint8Array([...head, ...tail]), new ExpansionBudget(100_000));

@@ -82,16 +82,16 @@ const hostileText = fc.array(
 );
 
 describe("arbitrary input", () => {
-  it("of random bytes leads to a result or a known reason", () => {
-    fc.assert(
+  it("of random bytes leads to a result or a known reason", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         expect(isAnswered(bytes)).toBe(true);
       }),
     );
   });
 
-  it("of random pieces of the format leads to a result or a known reason", () => {
-    fc.assert(
+  it("of random pieces of the format leads to a result or a known reason", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom("", "###\n", ">>>\n"), hostileText, (start, pieces) => {
         expect(isAnswered(bytesOf(start + pieces.join("")))).toBe(true);
       }),
@@ -99,9 +99,9 @@ describe("arbitrary input", () => {
     );
   });
 
-  it("of damaged real packets leads to a result or a known reason", () => {
+  it("of damaged real packets leads to a result or a known reason", async () => {
     const edit = fc.record({ at: fc.nat(400), cut: fc.nat(6), put: fc.uint8Array({ maxLength: 6 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...samples),
         fc.array(edit, { minLength: 1, maxLength: 4 }),

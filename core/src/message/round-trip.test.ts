@@ -87,25 +87,25 @@ function codeOf(action: () => unknown): string {
 }
 
 describe("a message", () => {
-  it("is unchanged after the netstring form", () => {
-    fc.assert(
+  it("is unchanged after the netstring form", async () => {
+    await fc.assert(
       fc.property(anyMessage, (message) => {
         expect(decodeMessage(encodeNetstring(message))).toEqual({ ok: true, form: "netstring", message });
       }),
     );
   });
 
-  it("is unchanged after the string form, including nested messages", () => {
-    fc.assert(
+  it("is unchanged after the string form, including nested messages", async () => {
+    await fc.assert(
       fc.property(stringMessage, (message) => {
         expect(decodeMessage(encodeString(message))).toEqual({ ok: true, form: "string", message });
       }),
     );
   });
 
-  it("is unchanged after signing and opening, with the inner signature as the last field", () => {
+  it("is unchanged after signing and opening, with the inner signature as the last field", async () => {
     const authenticator = sumAuthenticator();
-    fc.assert(
+    await fc.assert(
       fc.property(anyMessage, fc.boolean(), (message, innerSignature) => {
         const opened = openFrame(sealFrame(message, authenticator, { innerSignature }), authenticator);
         const value = authenticator.sign(hasStringForm(message) ? signedLines(message) : new Uint8Array());
@@ -117,9 +117,9 @@ describe("a message", () => {
     );
   });
 
-  it("is unchanged after the signed string form, whose signature covers the canonical lines", () => {
+  it("is unchanged after the signed string form, whose signature covers the canonical lines", async () => {
     const authenticator = sumAuthenticator();
-    fc.assert(
+    await fc.assert(
       fc.property(stringMessage.filter(hasStringForm), (message) => {
         const frame = sealStringFrame(message, authenticator);
         const decoded = decodeFrame(frame);

@@ -19,8 +19,7 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 /**
  * Returns a signal that aborts after `limitMs` with a TimeoutError, or with the reason of one of `outer` when that aborts. It does not keep the
  * process alive.
- * Use it instead of `AbortSignal.timeout(limitMs)` and `AbortSignal.any([outer, AbortSignal.timeout(limitMs)])`: Node 20 may garbage-collect a
- * timeout signal that is only part of an `AbortSignal.any`, which then never aborts. This signal is held by its timer.
+ * Unlike `AbortSignal.timeout`, it accepts any limit and follows the fake timers of a test.
  */
 export function timeLimit(limitMs: number, ...outer: readonly AbortSignal[]): AbortSignal {
   const limit = new AbortController();

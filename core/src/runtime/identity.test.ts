@@ -3,7 +3,7 @@ import type { Store } from "../ports/index.js";
 import { nextIdentity, uuidOfName } from "./saved-state.js";
 
 function storeOf(values: Record<string, string>): Store & { readonly values: Map<string, Uint8Array> } {
-  const values_ = new Map(
+  const values_ = new Map<string, Uint8Array>(
     Object.entries(values).map(([name, text]) => [name, new TextEncoder().encode(text)]),
   );
   return {

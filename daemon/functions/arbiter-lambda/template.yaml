@@ -12,7 +12,7 @@ Resources:
     Properties:
       CodeUri: code
       Handler: function.handler
-      Runtime: nodejs24.x
+      Runtime: nodejs26.x
       MemorySize: 1024
       Timeout: 10
       FunctionUrlConfig: { AuthType: NONE }

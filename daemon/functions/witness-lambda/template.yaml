@@ -23,7 +23,7 @@ Resources:
   Witness:
     Type: AWS::Serverless::Function
     Properties:
-      Runtime: nodejs24.x
+      Runtime: nodejs26.x
       Handler: function.handler
       CodeUri: code
       Timeout: 10

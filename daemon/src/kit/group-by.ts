@@ -1,13 +1,6 @@
-// `Map.groupBy`, which Node.js 20 lacks.
+// `Map.groupBy`, with a type that says that no group is empty.
 
-export function groupBy<Item, Key>(
+export const groupBy = Map.groupBy as unknown as <Item, Key>(
   items: Iterable<Item>,
   keyOf: (item: Item) => Key,
-): Map<Key, [Item, ...Item[]]> {
-  const groups = new Map<Key, [Item, ...Item[]]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
-}
+) => Map<Key, [Item, ...Item[]]>;

@@ -10,7 +10,7 @@ Resources:
   Addresses:
     Type: AWS::Serverless::Function
     Properties:
-      Runtime: nodejs24.x
+      Runtime: nodejs26.x
       Handler: index.default.handler
       CodeUri: ../dist-lambda
       MemorySize: 256

@@ -91,7 +91,7 @@ export class TcpTransport implements Transport {
     this.incoming.add(socket);
     socket.on("error", () => undefined);
     socket.on("close", () => this.incoming.delete(socket));
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       waiting = Buffer.concat([waiting, chunk]);
       while (waiting.byteLength >= LENGTH_BYTES) {
         const length = waiting.readUInt32BE();

@@ -175,7 +175,7 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
     await standBy();
     await configure("two");
     await agent.reload(resource, signal);
-    await expect.poll(page).toBe("two");
+    await expect.poll(() => page()).toBe("two");
     await configure("three words");
     expect(await agent.reload(resource, signal)).toMatchObject({ ok: true });
     expect(await standBy()).toMatchObject({ ok: false });
@@ -203,13 +203,13 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
     await agent.status(resource, signal);
     expect(await page()).toBe("one");
     expect(await agent.reload(resource, signal)).toEqual(RUNNING);
-    await expect.poll(page).toBe("two");
+    await expect.poll(() => page()).toBe("two");
     const eager = { ...resource, parameters: { reload: "on-change" } };
     for (const text of ["two", "three words", "four"]) {
       await configure(text);
       expect(await agent.status(eager, signal)).toEqual(RUNNING);
     }
-    await expect.poll(page).toBe("four");
+    await expect.poll(() => page()).toBe("four");
     const events = ["haproxy.configuration-changed", "haproxy.reload-refused", "haproxy.reloaded"];
     expect(log.entries.map(({ event }) => event)).toEqual(events);
   });
@@ -220,14 +220,14 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
       await mkdir(join(directory, "run"));
       expect(await agent.isOutdated(resource, signal)).toBe(false);
       await (starter === "the agent" ? agent.start(resource, signal) : asInitScript());
-      await expect.poll(page).toBe("one");
+      await expect.poll(() => page()).toBe("one");
       // Longer than the unit of a process's start time.
       await sleep(50);
       await configure("two");
       expect(await agent.status(resource, signal)).toEqual(RUNNING);
       expect(await agent.isOutdated(resource, signal)).toBe(true);
       expect(await agent.reload(resource, signal)).toEqual(RUNNING);
-      await expect.poll(page).toBe("two");
+      await expect.poll(() => page()).toBe("two");
       expect(await agent.isOutdated(resource, signal)).toBe(false);
     },
   );

@@ -16,7 +16,7 @@ it("accepts another node's answer, which heartbeat forwards unchanged", async ()
     const reader = new FrameReader(65_536);
     const reply = (fields: Readonly<Record<string, string>>) =>
       socket.write(frame(TEXT_CODEC.encode(textMessage({ result: "OK", ...fields }))));
-    socket.on("data", (bytes) => {
+    socket.on("data", (bytes: Buffer) => {
       reader.push(bytes);
       for (let body = reader.next(); body instanceof Uint8Array; body = reader.next()) {
         const reqtype = textField(TEXT_CODEC.decode(body) ?? textMessage({}), "reqtype");

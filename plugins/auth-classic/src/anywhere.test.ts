@@ -5,7 +5,7 @@ import anywhere, { ScriptAuthenticator } from "./anywhere.js";
 import { ClassicAuthenticator } from "./index.js";
 import type { ClassicConfig } from "./classic-config.js";
 
-it("signs and verifies exactly as the authenticator for Node does", () => {
+it("signs and verifies exactly as the authenticator for Node does", async () => {
   expect(anywhere.runtimes).toEqual(["node", "lambda", "workers"]);
   const key = fc.string({ minLength: 1, maxLength: 100, unit: "grapheme" });
   const method = fc.constantFrom("md5" as const, "sha1" as const);
@@ -19,5 +19,5 @@ it("signs and verifies exactly as the authenticator for Node does", () => {
     const wrong = signature.slice(0, -1) + (signature.endsWith("0") ? "1" : "0");
     expect(script.verify(bytes, wrong)).toEqual({ ok: false, reason: "mismatch" });
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });

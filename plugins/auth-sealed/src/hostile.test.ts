@@ -1,5 +1,5 @@
 // An attacker on the network: recorded, changed or forged frames never become messages.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { SecretKey } from "./node-keys.js";
 import { SealedCluster, twoNodes } from "./testing/sealed-cluster.js";
@@ -109,7 +109,7 @@ describe("forged frames", () => {
     expect(cluster.give("cluster1", Buffer.concat([genuine, Uint8Array.of(0)])).ok).toBe(false);
   });
 
-  it("never cause an exception and never become a message", () => {
+  it("never cause an exception and never become a message", async () => {
     const genuine = [1, 2, 3].map(() => cluster.node("master").seal(Buffer.from("genuine"), "peers"));
     const changed = fc
       .tuple(
@@ -134,7 +134,7 @@ describe("forged frames", () => {
         ]),
       )
       .filter((bytes) => !genuine.some((frame) => Buffer.from(frame).equals(bytes)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(changed, headed, spliced, fc.uint8Array({ maxLength: 2000 })), (bytes) => {
         expect(takenDuring(() => cluster.give("cluster1", bytes))).toEqual([]);
       }),

@@ -50,9 +50,9 @@ const MAX_QUOTED = 200;
 /** A line, a block, an element or an attribute. Methods that return children or words mark them as read. */
 export class Statement {
   readonly children: Statement[] = [];
-  private isRead = false;
+  #isRead = false;
   private wordsRead = 0;
-  private advice: Advice | undefined;
+  #advice: Advice | undefined;
   private readonly depth: number;
 
   constructor(
@@ -85,7 +85,7 @@ export class Statement {
 
   /** Marks the key and the first word, which is a name or a value. */
   take(): this {
-    this.isRead = true;
+    this.#isRead = true;
     this.wordsRead = Math.max(1, this.wordsRead);
     return this;
   }
@@ -132,15 +132,15 @@ export class Statement {
 
   /** Reports the statement as a whole, whether it was read or not. */
   report(text: string, isNeedless = false): undefined {
-    this.advice = { text, isNeedless };
+    this.#advice = { text, isNeedless };
     return undefined;
   }
 
   /** Everything below this statement that was reported, or was not read to its end. */
   leftovers(adviceFor: (statement: Statement) => Advice): readonly Leftover[] {
     return this.children.flatMap((child) => {
-      if (child.advice !== undefined || !child.isRead)
-        return [{ advice: child.advice ?? adviceFor(child), quote: child.quote() }];
+      if (child.#advice !== undefined || !child.#isRead)
+        return [{ advice: child.#advice ?? adviceFor(child), quote: child.quote() }];
       const below = child.leftovers(adviceFor);
       if (child.wordsRead >= child.words.length) return below;
       const text = "Only the first value was converted. Write one setting on each line, and convert again.";
@@ -150,13 +150,14 @@ export class Statement {
 
   quote(): string {
     const text = this.text();
-    const owner = this.parent?.owner();
+    const owner = this.#owner();
     const shown = text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)} …` : text;
     return `${placeText(this.at)}${owner === undefined ? "" : `, in ${owner}`}: ${shownLine(shown)}`;
   }
 
-  private owner(): string | undefined {
-    return this.words.length > 0 ? this.head() : this.parent?.owner();
+  #owner(): string | undefined {
+    const { parent } = this;
+    return parent && (parent.words.length > 0 ? parent.head() : parent.#owner());
   }
 
   private head(): string {

@@ -1,6 +1,6 @@
 // Malformed and hostile frames from a node that has the cluster's key: they must neither stop the state machine nor cause endless answers.
 import { textField, textMessage, type MembershipOutput } from "@systole/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { swim } from "./swim.js";
 import { CONTENT_KINDS } from "./frames.js";
@@ -55,7 +55,7 @@ const frame = fc.record({
 const sentMessages = (outputs: readonly MembershipOutput[]) =>
   outputs.filter(({ kind }) => kind === "message.send");
 
-test("accepts any frame, and answers with a limited number of frames", () => {
+test("accepts any frame, and answers with a limited number of frames", async () => {
   const any = fc.property(fc.array(frame, { maxLength: 30 }), (frames) => {
     const machine = member();
     let nowMs = 0;
@@ -69,7 +69,7 @@ test("accepts any frame, and answers with a limited number of frames", () => {
     }
     expect(machine.deadline()).toBeGreaterThan(nowMs - TIMINGS.keepaliveMs);
   });
-  expect(() => fc.assert(any, { numRuns: 300 })).not.toThrow();
+  await expect(fc.assert(any, { numRuns: 300 })).resolves.toBeUndefined();
 });
 
 test("refuses more than 2000 nodes", () => {

@@ -13,7 +13,7 @@ import {
 } from "@systole/sdk";
 import { announcementKey, type Announcements } from "./announcements.js";
 import { isInNetwork } from "@systole/sdk/cloud";
-import { Batches, groupBy } from "./batches.js";
+import { Batches } from "./batches.js";
 import { type Forwarding, parseElements, remainingMs, type Silence } from "./handover-rules.js";
 import { HandoverTables, indexOf, planChanges, readTables } from "./handover-tables.js";
 import {
@@ -183,7 +183,7 @@ export class LinuxHandover implements AddressHandover {
     ]);
     if (translations.length === 0) return (address) => sockets.connectionsOf(withoutZone(address));
     const held = new Set((await backEnd.addresses.snapshot()).map(({ address }) => address));
-    const byAddress = groupBy(translations, ({ address }) => address);
+    const byAddress = Map.groupBy(translations, ({ address }) => address);
     return (scopedOne) => {
       const address = withoutZone(scopedOne);
       const translated = byAddress.get(address);

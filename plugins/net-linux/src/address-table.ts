@@ -1,6 +1,6 @@
 // Changes the kernel's table of addresses through rtnetlink, many addresses with one system call. This is all that the address guard needs.
 import type { AddressSpec, HeldAddress, NetworkInterface } from "@systole/sdk";
-import { Batches, groupBy, type Job, nextTurn, settle, slices } from "./batches.js";
+import { Batches, type Job, nextTurn, settle, slices } from "./batches.js";
 import { checkAddress, type CheckedAddress, lostNeighbours, promoteSecondaries } from "./ip-address.js";
 import {
   encodeDeleteAddress,
@@ -147,7 +147,7 @@ export function newAddress(address: CheckedAddress, interfaceIndex: number, flag
 /** Changes of the same kind, family and interface. A change never passes one of the other kind. */
 export function* groupChanges(jobs: readonly ChangeJob[]) {
   let run = 0;
-  const groups = groupBy(jobs.entries(), ([at, { item }]) => {
+  const groups = Map.groupBy(jobs.entries(), ([at, { item }]) => {
     if (item.kind !== jobs[at - 1]?.item.kind) run += 1;
     return `${run} ${item.address.ip.family} ${item.address.interface}`;
   });

@@ -99,17 +99,6 @@ export function* slices<Item>(items: readonly Item[], size: number): Generator<r
   for (let from = 0; from < items.length; from += size) yield items.slice(from, from + size);
 }
 
-export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
-}
-
 /** The most addresses that a message names. */
 const MAX_NAMED = 8;
 

@@ -1,7 +1,7 @@
 // Ends the TCP connections of addresses between two requests, for any service. It knows no protocol: it watches the kernel's counters of each socket
 // (sock_diag), and resets a connection on which the server has sent last and nothing waits.
 import { setTimeout as sleep } from "node:timers/promises";
-import { groupBy, nextTurn } from "./batches.js";
+import { nextTurn } from "./batches.js";
 import type { IpAddress } from "./ip-address.js";
 import type { Libc } from "./libc.js";
 import type { NetlinkMessage } from "./netlink-messages.js";
@@ -144,7 +144,7 @@ export class BetweenRequests {
       netlink,
       Array.from(this.#waits, ({ ip }) => ip),
     );
-    const byAddress = groupBy(all, ({ address }) => address);
+    const byAddress = Map.groupBy(all, ({ address }) => address);
     const [before, known] = [this.#known, new Map<bigint, History>()];
     let tries = 0;
     this.#known = known;

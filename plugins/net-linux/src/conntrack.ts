@@ -1,7 +1,6 @@
 // The kernel's connection tracking, through ctnetlink: lists the TCP connections that it translates (DNAT, redirect), and deletes stale entries.
 import { readdirSync, readFileSync } from "node:fs";
 import type { IpFamily } from "@systole/sdk";
-import { groupBy } from "./batches.js";
 import { formatIp, type IpAddress, parseIp } from "./ip-address.js";
 import { AF_INET, AF_INET6, type Libc, NETLINK_NETFILTER } from "./libc.js";
 import { decodeAttributes, encodeAttribute, encodeNumberAttribute } from "./netlink-messages.js";
@@ -85,7 +84,7 @@ export async function listTracked(
   const netlink = new Rtnetlink(libc, NETLINK_NETFILTER);
   const found: Translation[] = [];
   try {
-    for (const [family, alike] of groupBy(addresses, (one): IpFamily => (one.includes(":") ? 6 : 4))) {
+    for (const [family, alike] of Map.groupBy(addresses, (one): IpFamily => (one.includes(":") ? 6 : 4))) {
       const only = family === 4 && alike.length === 1 ? parseIp(alike.join())?.bytes : undefined;
       await netlink.dumpInParts(CT_GET, encodeRequest(family, only), ({ body }) => {
         const translation = decodeEntry(body, family);

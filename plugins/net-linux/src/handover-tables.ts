@@ -10,7 +10,7 @@
 // milliseconds that the restoration takes. An address is in at most one table of each purpose.
 import { type GuardedAddress, type Logger, scopedAddress } from "@systole/sdk";
 import { errorText } from "@systole/sdk/errors";
-import { Batches, groupBy, nameSome } from "./batches.js";
+import { Batches, nameSome } from "./batches.js";
 import {
   type Copy,
   deleteRules,
@@ -212,7 +212,7 @@ export function planChanges(before: readonly Table[], changes: readonly Change[]
   const kept: Table[] = [];
   const shrinking: ((copy: Copy) => string)[] = [];
   for (const table of before) {
-    const parts = groupBy(table.addresses, (address) => wanted[table.job.purpose].has(address));
+    const parts = Map.groupBy(table.addresses, (address) => wanted[table.job.purpose].has(address));
     const [leaving, rest] = [parts.get(true), { ...table, addresses: parts.get(false) ?? [] }];
     if (rest.addresses.length === 0 || hasExpired(table, leaving === undefined ? 0 : EXPIRY_SLACK_MS)) {
       shrinking.push((copy) => deleteRules(table, copy));
@@ -239,7 +239,7 @@ export function planChanges(before: readonly Table[], changes: readonly Change[]
 }
 
 function newTables(wanted: readonly (readonly [address: string, job: Job | "none"])[]): readonly Table[] {
-  const alike = groupBy(
+  const alike = Map.groupBy(
     wanted,
     ([address, job]) => `${familyOf(address)} ${zoneOf(address)} ${JSON.stringify(job)}`,
   );

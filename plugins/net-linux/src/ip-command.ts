@@ -44,7 +44,7 @@ export function runProgramsWith(port: Processes): void {
 export async function runProgram(
   command: string,
   args: readonly string[],
-  signal = new AbortController().signal,
+  signal: AbortSignal = new AbortController().signal,
   input = "",
 ): Promise<ProgramResult> {
   const env = programEnvironment();

@@ -1,7 +1,7 @@
 // Lists the TCP connections of other hosts to addresses of this one. It runs every few seconds, so it lets the kernel select them: the tables in /proc
 // also have every closed connection, and those of all other addresses.
 import { MAX_LISTED_CONNECTIONS, type NetworkAddresses } from "@systole/sdk";
-import { Batches, groupBy } from "./batches.js";
+import { Batches } from "./batches.js";
 import type { Tuple } from "./conntrack.js";
 import { canonicalIp, type IpAddress, parseIp, withoutZone } from "./ip-address.js";
 import type { Libc } from "./libc.js";
@@ -45,9 +45,9 @@ export function connectionLister(
     if (now === undefined || now !== listedAt || sockets.size > 0)
       sockets = await socketsOf(libc, new Set(addresses), held, sockets);
     listedAt = now;
-    const byAddress = groupBy([...sockets.values()], ({ to }) => to);
+    const byAddress = Map.groupBy([...sockets.values()], ({ to }) => to);
     const translations = await listTranslations(new Set(addresses), libc);
-    const translated = groupBy(translations.slice(0, MAX_LISTED_CONNECTIONS), ({ address }) => address);
+    const translated = Map.groupBy(translations.slice(0, MAX_LISTED_CONNECTIONS), ({ address }) => address);
     return (address) => {
       const [own = [], others] = [byAddress.get(address), translated.get(address)];
       if (others === undefined) return own.filter(isOfOtherHost).map(({ text }) => text);

@@ -2,7 +2,7 @@
 import type { AddressClaim, AddressSpec, AnnounceOptions, HeldAddress, NetworkAddresses } from "@systole/sdk";
 import { AddressTable, CHANGES_PER_TURN, newAddress } from "./address-table.js";
 import { announcementKey, type Announcements } from "./announcements.js";
-import { groupBy, nextTurn, slices } from "./batches.js";
+import { nextTurn, slices } from "./batches.js";
 import type { HostMirror } from "./host-mirror.js";
 import type { HostState } from "./host-state.js";
 import { checkAddress, checkPlace, familyOf } from "./ip-address.js";
@@ -56,7 +56,7 @@ export class NativeAddresses extends AddressTable implements NetworkAddresses {
   async renew(specs: readonly AddressSpec[]): Promise<readonly AddressSpec[]> {
     const missed: AddressSpec[] = [];
     let ipv6 = 0;
-    for (const [family, alike] of groupBy(specs, ({ address }) => familyOf(address))) {
+    for (const [family, alike] of Map.groupBy(specs, ({ address }) => familyOf(address))) {
       for (const some of slices(alike, CHANGES_PER_TURN[family])) {
         if (family === 6 && (ipv6 += some.length) > IPV6_RENEWALS_AT_ONCE) await nextTurn();
         missed.push(...this.#renewNow(some));

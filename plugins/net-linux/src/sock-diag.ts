@@ -1,6 +1,5 @@
 // Requests for the kernel's TCP sockets (sock_diag), and the addresses in its answers.
 import type { IpFamily } from "@systole/sdk";
-import { groupBy } from "./batches.js";
 import { commonBits, formatIp, type IpAddress } from "./ip-address.js";
 import { AF_INET, AF_INET6 } from "./libc.js";
 import { decodeAttributes, encodeAttribute } from "./netlink-messages.js";
@@ -38,7 +37,7 @@ export function dumpRequests(
   query: Query,
   ips: readonly IpAddress[],
 ): readonly { readonly family: IpFamily; readonly request: Buffer }[] {
-  return [...groupBy(ips, ({ family }) => family)].flatMap(([family, alike]) => {
+  return [...Map.groupBy(ips, ({ family }) => family)].flatMap(([family, alike]) => {
     const filter = encodeAttribute(INET_DIAG_REQ_BYTECODE, localAddressFilter(family, alike));
     return (family === 4 ? [AF_INET, AF_INET6] : [AF_INET6]).map((domain) => ({
       family,

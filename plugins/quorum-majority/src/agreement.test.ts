@@ -1,7 +1,7 @@
 // The agreement on the electorate in random orders of events: any node may hear any others, messages arrive late or never, and nodes restart or lose
 // their disks. Grants that are valid at the same time must always have a node in common.
 import { MemoryStore, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Attempt, attemptOf, isBlank, BallotStore, union, wins } from "./electorate.js";
 import type { TieBreaker } from "./majority.js";
@@ -183,7 +183,7 @@ describe("the agreement on the electorate", () => {
   it("never grants two sides without a common node", { timeout: 600_000 }, async () => {
     const all = { granted: 0, agreed: 0, smaller: 0 };
     const beganMs = performance.now();
-    const property = fc.asyncProperty(histories, async ({ nodes: count, tieBreaker, steps }) => {
+    const property = fc.property(histories, async ({ nodes: count, tieBreaker, steps }) => {
       const nodes = new Nodes(NAMES.slice(0, count), tieBreaker);
       for (const name of nodes.names) await nodes.start(name);
       // At first all nodes agree on an electorate with all of them.

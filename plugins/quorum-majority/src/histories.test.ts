@@ -1,6 +1,6 @@
 // Random histories of a cluster with cuts, crashes, lost disks and late messages. Two sides without a common node must never have a grant at the same
 // time.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { QuorumAnswer, QuorumQuestion } from "@systole/sdk";
 import { RememberingMajority } from "./remembering-majority.js";
@@ -158,7 +158,7 @@ describe("in random histories of a cluster with lastManStanding", () => {
   it("no two sides are granted at the same time", { timeout: 600_000 }, async () => {
     const beganMs = performance.now();
     const all = { moments: 0, agreed: 0, smaller: 0 };
-    const property = fc.asyncProperty(histories, async (history) => {
+    const property = fc.property(histories, async (history) => {
       const result = await simulate(history, remembering);
       for (const what of ["moments", "agreed", "smaller"] as const) all[what] += result[what];
     });
@@ -174,12 +174,13 @@ describe("in random histories of a cluster with lastManStanding", () => {
     "the test finds two granted sides if nodes change the electorate without agreement",
     { timeout: 60_000 },
     async () => {
-      const property = fc.asyncProperty(histories, async (history) => {
+      const property = fc.property(histories, async (history) => {
         await simulate(history, (one, services) => new UncoordinatedQuorum(one, services));
       });
-      const found = await fc.check(property, { numRuns: 200, seed: 1, endOnFailure: true });
-      expect(found.failed).toBe(true);
-      expect(String(found.errorInstance)).toMatch(/ for .* and .* for /);
+      await expect(fc.assert(property, { numRuns: 200, seed: 1, endOnFailure: true })).rejects.toHaveProperty(
+        "cause.message",
+        expect.stringMatching(/ for .* and .* for /),
+      );
     },
   );
 });

@@ -1,5 +1,5 @@
 // The format of messages and stored ballots: everything is read back unchanged, and invalid text is ignored.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Ballot,
@@ -38,8 +38,8 @@ const message: fc.Arbitrary<MajorityMessage> = fc.oneof(
 );
 
 describe("a message to another node", () => {
-  it("is encoded in ASCII and read back unchanged", () => {
-    fc.assert(
+  it("is encoded in ASCII and read back unchanged", async () => {
+    await fc.assert(
       fc.property(message, (sent) => {
         const text = textOf(sent);
         expect(text).toMatch(/^[\x20-\x7f]*$/);
@@ -49,8 +49,8 @@ describe("a message to another node", () => {
     );
   });
 
-  it("has ballots that are read back unchanged", () => {
-    fc.assert(
+  it("has ballots that are read back unchanged", async () => {
+    await fc.assert(
       fc.property(ballot, (stored) => {
         expect(parseBallot(textOf(stored))).toEqual(stored);
       }),
@@ -58,8 +58,8 @@ describe("a message to another node", () => {
     );
   });
 
-  it("is ignored if it is any other text", () => {
-    fc.assert(
+  it("is ignored if it is any other text", async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
         expect(parseMessage(text)).toBeUndefined();
       }),

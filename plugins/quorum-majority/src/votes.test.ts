@@ -1,5 +1,5 @@
 // The rules for counting votes: weights, tie breakers, and at most one winning side.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { countVotes, votesOf, type Count, type TieBreaker } from "./majority.js";
 
@@ -26,7 +26,7 @@ describe("the votes of a side", () => {
     expect(countVotes(votesOf(FOUR, weights, 1), side, tieBreaker)).toBe(count);
   });
 
-  it("never let two sides without a common node win", () => {
+  it("never let two sides without a common node win", async () => {
     const cluster = fc.record({
       weights: fc.array(fc.nat(5), { minLength: 1, maxLength: 9 }),
       sides: fc.array(fc.integer({ min: 0, max: 2 }), { minLength: 9, maxLength: 9 }),
@@ -35,7 +35,7 @@ describe("the votes of a side", () => {
         fc.shuffledSubarray(["n0", "n1", "n2", "n3", "n8"]),
       ),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(cluster, ({ weights, sides, tieBreaker }) => {
         const votes = new Map(weights.map((weight, index) => [`n${index}`, weight]));
         const counts = [0, 1, 2].map((side) =>

@@ -100,11 +100,11 @@ function headOf(length: number): number[] {
 }
 
 describe("the announced lengths of packets", () => {
-  it("are read for any division into pieces, and accepted up to the limit", () => {
-    fc.assert(
+  it("are read for any division into pieces, and accepted up to the limit", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 400 }), { maxLength: 12 }),
-        fc.infiniteStream(fc.integer({ min: 1, max: 90 })),
+        fc.iterator(fc.integer({ min: 1, max: 90 }), { minLength: Infinity }),
         (lengths, cuts) => {
           // The contents are 0xff, which would be an invalid length if the gauge lost its position.
           const bytes = Uint8Array.from(
@@ -112,7 +112,7 @@ describe("the announced lengths of packets", () => {
           );
           const gauge = new PacketGauge(400);
           for (let at = 0; at < bytes.length;) {
-            const size = cuts.next().value;
+            const size = cuts.next().value as number;
             expect(gauge.feed(bytes.subarray(at, at + size))).toBeUndefined();
             at += size;
           }

@@ -1,5 +1,5 @@
 // The search for frames in damaged input.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FrameCollector } from "./frame-collector.js";
 
@@ -59,9 +59,9 @@ describe("FrameCollector", () => {
     expect(texts(collector.push(bytes(A.slice(10))))).toEqual([A]);
   });
 
-  it("finds the same frames for any division into pieces", () => {
+  it("finds the same frames for any division into pieces", async () => {
     const alphabet = fc.constantFrom(A, B, "\n", ">>>", "<<<", ">>>\n", "<<<\n", "x=1\n", "\xff", "abc");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(alphabet), fc.array(fc.nat(40)), (parts, cuts) => {
         const whole = bytes(parts.join(""));
         const collector = new FrameCollector(80);

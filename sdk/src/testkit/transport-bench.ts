@@ -33,7 +33,7 @@ export function transportOffers(subject: TransportSubject): readonly string[] {
   return [...subject.offers, ...fields.filter((name) => subject[name] !== undefined)];
 }
 
-export const never = new AbortController().signal;
+export const never: AbortSignal = new AbortController().signal;
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 export function check(condition: boolean, complaint: string): asserts condition {

@@ -64,7 +64,7 @@ export class LabAws implements Provider {
       MOTO_EC2_LOAD_DEFAULT_AMIS: "false",
     });
     await lab.until("moto to listen", () => existsSync(aws.socketPath));
-    await aws.build();
+    await aws.#build();
     return aws;
   }
 
@@ -119,7 +119,7 @@ export class LabAws implements Provider {
     return failure(503, status === 429 ? "RequestLimitExceeded" : "Unavailable");
   }
 
-  private async build(): Promise<void> {
+  async #build(): Promise<void> {
     const { ec2 } = this;
     const { VpcId } = (await ec2.createVpc({ CidrBlock: "10.10.0.0/16" })).Vpc ?? {};
     const { SubnetId } =

@@ -38,7 +38,7 @@ function inputs({ seeds, words = [] }: FuzzTarget): fc.Arbitrary<Uint8Array> {
 
 describe("a fuzz target keeps its promise for every input", () => {
   it.each(TARGETS)("$name: $promise", async (target) => {
-    const property = fc.asyncProperty(inputs(target), async (bytes) => {
+    const property = fc.property(inputs(target), async (bytes) => {
       const outcome = await tryInput(target, bytes, SLOW_MS);
       if (!outcome.holds) throw outcome.error;
     });

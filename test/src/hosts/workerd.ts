@@ -68,13 +68,10 @@ async function run(init: WorkerdInit): Promise<Running> {
   // workerd would parse a bundle of CA certificates at each start, and nothing in these tests uses TLS.
   delete process.env["NODE_EXTRA_CA_CERTS"];
   let output = "";
-  const keep = (stream: NodeJS.ReadableStream): void =>
-    void stream.on("data", (chunk: Buffer) => (output = (output + chunk.toString()).slice(-20_000)));
-  const handleRuntimeStdio = (stdout: NodeJS.ReadableStream, stderr: NodeJS.ReadableStream): void => {
-    keep(stdout);
-    keep(stderr);
-  };
-  const miniflare = new Miniflare({ ...optionsOf(init), handleRuntimeStdio });
+  const miniflare = new Miniflare({
+    ...optionsOf(init),
+    handleStructuredLogs: ({ message }) => void (output = `${output}${message}\n`.slice(-20_000)),
+  });
   try {
     const url = String(await miniflare.ready).replace(/\/$/, "");
     return { miniflare, url, output: () => output };
@@ -91,19 +88,31 @@ function optionsOf({
   storedIn,
   flags = [],
 }: WorkerdInit): MiniflareOptions {
-  return {
-    modules: [{ type: "ESModule", path: "function.mjs", contents: script }],
+  const name = "function";
+  const classes = Object.values(durableObjects);
+  const config: MiniflareOptions["workers"][number]["config"] = {
+    name,
     compatibilityDate: COMPATIBILITY_DATE,
     compatibilityFlags: [...flags],
-    durableObjects: Object.fromEntries(
-      Object.entries(durableObjects).map(([binding, className]) => [binding, { className, useSQLite: true }]),
-    ),
-    bindings: { ...bindings },
+    manifest: { mainModule: "function.mjs", modules: { "function.mjs": { type: "esm", contents: script } } },
+    exports: Object.fromEntries(classes.map((one) => [one, { type: "durable-object", storage: "sqlite" }])),
+    env: Object.fromEntries([
+      ...Object.entries(bindings).map(([key, value]) => [key, { type: "json", value }]),
+      ...Object.entries(durableObjects).map(([key, exportName]) => [
+        key,
+        { type: "durable-object", worker: name, exportName },
+      ]),
+    ]),
+  };
+  return {
+    workers: [{ config }],
+    // Otherwise the workers of all tests share one list of their names.
+    enableDevRegistry: false,
     host: "127.0.0.1",
     port: 0,
     // Otherwise miniflare requests its location from the network.
     cf: false,
     log: new Log(LogLevel.ERROR),
-    ...(storedIn !== undefined && { durableObjectsPersist: storedIn }),
+    ...(storedIn !== undefined && { resourcePersistencePath: storedIn }),
   };
 }

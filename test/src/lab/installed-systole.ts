@@ -32,7 +32,7 @@ export class PackedSite {
   static async open(fromRegistry: readonly string[] = []): Promise<PackedSite> {
     const site = PackedSite.empty();
     try {
-      await site.install(fromRegistry);
+      await site.#install(fromRegistry);
       return site;
     } catch (error) {
       site.close();
@@ -86,7 +86,7 @@ export class PackedSite {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  private async install(fromRegistry: readonly string[]): Promise<void> {
+  async #install(fromRegistry: readonly string[]): Promise<void> {
     const tarball = builtPackage("npm");
     const resolved = `file:${tarball}`;
     const site = { name: "site", private: true, type: "module", dependencies: { systole: resolved } };

@@ -10,13 +10,13 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { hasProgram } from "../lab-kit/requirements.js";
 
 const ROOT = join(import.meta.dirname, "../../..");
-const ARCHIVE = `node-v24.99.0-linux-${process.arch}.tar.gz`;
-const LIST = "latest-v24.x/SHASUMS256.txt";
+const ARCHIVE = `node-v26.99.0-linux-${process.arch}.tar.gz`;
+const LIST = "latest-v26.x/SHASUMS256.txt";
 /** Its `node` is a script that only names its version, so no package is made of it. Nothing is installed from conda-forge. */
-const PUBLISH = `mkdir -p latest-v24.x v24.99.0 node/bin bin; mkdir -m 700 gpg
-printf '#!/bin/sh\\n[ "$1" = -p ] && echo "v24.99.0$0"' > node/bin/node; chmod +x node/bin/node; touch node/LICENSE
+const PUBLISH = `mkdir -p latest-v26.x v26.99.0 node/bin bin; mkdir -m 700 gpg
+printf '#!/bin/sh\\n[ "$1" = -p ] && echo "v26.99.0$0"' > node/bin/node; chmod +x node/bin/node; touch node/LICENSE
 ln -s /bin/true bin/ldd; ln -s /bin/false bin/micromamba
-tar -czf v24.99.0/${ARCHIVE} node; (cd v24.99.0; sha256sum *) > ${LIST}
+tar -czf v26.99.0/${ARCHIVE} node; (cd v26.99.0; sha256sum *) > ${LIST}
 export GNUPGHOME=$PWD/gpg; trap 'gpgconf --kill gpg-agent' EXIT
 for name in releaser stranger; do gpg --batch --passphrase '' --quick-generate-key $name ed25519 sign never; done
 gpg --export releaser > keyring; gpg -u releaser --detach-sign ${LIST}; gpg -u stranger -o other.sig --detach-sign ${LIST}`;
@@ -63,13 +63,13 @@ describe.runIf(["gpg", "gpgv", "curl"].every((name) => hasProgram(name)))("the r
   });
 
   it("is the official build, which is fetched once", async () => {
-    expect(await choose()).toEqual({ ok: true, out: "24.99.0", err: "" });
-    shell("rm -r v24.99.0");
-    expect(await choose("official")).toMatchObject({ out: "24.99.0" });
+    expect(await choose()).toEqual({ ok: true, out: "26.99.0", err: "" });
+    shell("rm -r v26.99.0");
+    expect(await choose("official")).toMatchObject({ out: "26.99.0" });
   });
 
   it.each([
-    ["a changed archive", `echo >> v24.99.0/${ARCHIVE}`, "signed checksum"],
+    ["a changed archive", `echo >> v26.99.0/${ARCHIVE}`, "signed checksum"],
     ["a changed list", `echo >> ${LIST}`, "no good signature"],
     ["the signature of an unknown key", `mv other.sig ${LIST}.sig`, "no good signature"],
   ])("is refused with %s, and no other is taken", async (_name, change, reason) => {
@@ -94,7 +94,7 @@ describe.runIf(["gpg", "gpgv", "curl"].every((name) => hasProgram(name)))("the r
   ])("is named by a build on %s, which warns of its end: %s", async (day, warns) => {
     const clock = `--import=data:text/javascript,Date.now=()=>${Date.parse(day)}`;
     const { err } = await node(clock, "scripts/package-linux.mjs", "archive", "--runtime", "official");
-    expect(err).toContain("the runtime is Node.js 24.99.0");
+    expect(err).toContain("the runtime is Node.js 26.99.0");
     expect(err.includes("no security fixes")).toBe(warns);
   });
 });

@@ -58,11 +58,7 @@ describe.runIf(labAbility().kind === "root" || process.env.CI === "true")("verif
       needs: [],
       command: ["sh", "-c", line],
     }));
-    write(
-      "scripts/tests/parts.mjs",
-      `export const [BUILD, OTHER_LINE, JOBS] = ${JSON.stringify(["true", "24", jobs])};`,
-    );
-    write("scripts/node-runtime.mjs", "console.log(process.execPath);");
+    write("scripts/tests/parts.mjs", `export const [BUILD, JOBS] = ${JSON.stringify(["true", jobs])};`);
     write("daemon/dist/bundle/modules.json", JSON.stringify([MODULES]));
     write("docs/typed.md", TYPED);
     git("init", "-q");

@@ -8,7 +8,7 @@ import {
   type RunningInstance,
 } from "@systole/core/engine";
 import type { PlacementGroup, PlacementRules } from "@systole/core/ports";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { carelessCluster, randomCluster, type RandomCluster, shuffled } from "./random-cluster.js";
 
@@ -71,9 +71,9 @@ const untouched: fc.Arbitrary<RandomCluster> = randomCluster.map(({ rules, state
 }));
 
 describe("every placement", () => {
-  it("does not depend on the order of nodes, groups and constraints", () => {
+  it("does not depend on the order of nodes, groups and constraints", async () => {
     const pair = randomCluster.chain((one) => shuffled(one).map((other) => [one, other] as const));
-    fc.assert(
+    await fc.assert(
       fc.property(pair, ([one, other]) => {
         expect(place(other.rules, other.state)).toEqual(place(one.rules, one.state));
       }),
@@ -81,8 +81,8 @@ describe("every placement", () => {
     );
   });
 
-  it("has an order for its actions in which each can be carried out", () => {
-    fc.assert(
+  it("has an order for its actions in which each can be carried out", async () => {
+    await fc.assert(
       fc.property(randomCluster, ({ rules, state }) => {
         const placement = place(rules, state);
         expect(() => carriedOut(state, placement)).not.toThrow();
@@ -92,8 +92,8 @@ describe("every placement", () => {
     );
   });
 
-  it("exists even for contradictory rules, and none of its actions waits for itself", () => {
-    fc.assert(
+  it("exists even for contradictory rules, and none of its actions waits for itself", async () => {
+    await fc.assert(
       fc.property(carelessCluster, ({ rules, state }) => {
         const placement = place(rules, state);
         expect(inOrder(placement.actions)).toHaveLength(placement.actions.length);
@@ -103,8 +103,8 @@ describe("every placement", () => {
     );
   });
 
-  it("needs no further action once it is carried out", () => {
-    fc.assert(
+  it("needs no further action once it is carried out", async () => {
+    await fc.assert(
       fc.property(randomCluster, ({ rules, state }) => {
         const next = carriedOut(state, place(rules, state));
         expect(place(rules, next).actions).toEqual([]);
@@ -113,8 +113,8 @@ describe("every placement", () => {
     );
   });
 
-  it("never has more instances than allowed, on one node or in total", () => {
-    fc.assert(
+  it("never has more instances than allowed, on one node or in total", async () => {
+    await fc.assert(
       fc.property(randomCluster, ({ rules, state }) => {
         for (const [group, nodes] of runningIn(carriedOut(state, place(rules, state)))) {
           const { clone, promotable } = groupNamed(rules, group);
@@ -128,8 +128,8 @@ describe("every placement", () => {
     );
   });
 
-  it("starts no group on a node that is forbidden, banned or not online", () => {
-    fc.assert(
+  it("starts no group on a node that is forbidden, banned or not online", async () => {
+    await fc.assert(
       fc.property(randomCluster, ({ rules, state }) => {
         for (const { kind, group = "", node } of place(rules, state).actions) {
           if (kind !== "start") continue;
@@ -145,8 +145,8 @@ describe("every placement", () => {
     );
   });
 
-  it("keeps groups together and apart as the constraints say, outside of maintenance", () => {
-    fc.assert(
+  it("keeps groups together and apart as the constraints say, outside of maintenance", async () => {
+    await fc.assert(
       fc.property(untouched, ({ rules, state }) => {
         const running = runningIn(carriedOut(state, place(rules, state)));
         for (const one of rules.constraints) {
@@ -159,8 +159,8 @@ describe("every placement", () => {
     );
   });
 
-  it("starts a group only while the one that it must follow runs", () => {
-    fc.assert(
+  it("starts a group only while the one that it must follow runs", async () => {
+    await fc.assert(
       fc.property(untouched, ({ rules, state }) => {
         const musts = rules.constraints.filter(
           (one) => one.kind === "start-after" && one.score === undefined,
@@ -178,8 +178,8 @@ describe("every placement", () => {
     );
   });
 
-  it("never has more copies than allowed, at any step", () => {
-    fc.assert(
+  it("never has more copies than allowed, at any step", async () => {
+    await fc.assert(
       fc.property(randomCluster, ({ rules, state }) => {
         let now = state;
         for (const action of inOrder(place(rules, state).actions)) {
@@ -191,8 +191,8 @@ describe("every placement", () => {
     );
   });
 
-  it("gives a reason for each instance and each action", () => {
-    fc.assert(
+  it("gives a reason for each instance and each action", async () => {
+    await fc.assert(
       fc.property(randomCluster, ({ rules, state }) => {
         const { instances, actions } = place(rules, state);
         for (const { why } of [...instances, ...actions]) expect(why).toMatch(/^\S.{8,}[^.;,: ]$/);

@@ -7,7 +7,7 @@ import {
   type RunningInstance,
 } from "@systole/core/engine";
 import type { PlacementConstraint, PlacementGroup, PlacementRules } from "@systole/core/ports";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const NODES = ["alpha", "bravo", "charlie", "delta", "echo"] as const;
 const GROUPS = ["a", "b", "c", "d", "e", "f"] as const;

@@ -78,7 +78,7 @@ it("the RPM is installed, upgraded under its daemon, and removed", async () => {
   expect(new Set(needs.filter((name) => !ofTheSystem.test(name)))).toEqual(
     new Set(["/bin/sh", "coreutils", "findutils", "iproute", "nftables", "shadow-utils"]),
   );
-  expect(await machine.must(`rpm -qp --provides ${file}`)).toContain("bundled(nodejs) = 24.");
+  expect(await machine.must(`rpm -qp --provides ${file}`)).toContain("bundled(nodejs) = 26.");
   // rpm does not know what dpkg has installed.
   const rpm = "rpm --force-debian --nodeps";
   await machine.must(`${rpm} --install ${file} && getent group systole-readers`);
@@ -111,7 +111,7 @@ it("the npm package names the Node.js that it needs, where Debian's is too old",
     code: 78,
     stdout: "",
     stderr: expect.stringMatching(
-      /^systole: needs Node.js 20.19 or later, but \/usr\/bin\/node is v18\.[\d.]+\.\n$/,
+      /^systole: needs Node.js 26 or later, but \/usr\/bin\/node is v18\.[\d.]+\.\n$/,
     ),
   });
 });

@@ -30,9 +30,13 @@ describe("source files", () => {
     expect(uncommented.map(({ path }) => path)).toEqual([]);
   });
 
-  it("use `timeLimit` of core/src/ports/host-services.ts instead of AbortSignal.timeout, which Node.js 20 may collect too early", () => {
+  it("use `timeLimit` of core/src/ports/host-services.ts instead of AbortSignal.timeout, which ignores fake timers", () => {
     const shipped = sources.filter(({ path }) => !/\.test\.ts$|^test\//.test(path));
     expect(matches(shipped, /^(?! \*)[^/]*AbortSignal\.timeout\(/)).toEqual([]);
+  });
+
+  it("await each property, whose failure would otherwise come after the end of its test", () => {
+    expect(matches(sources, /(?<!await |await expect\()\bfc\.assert\(/)).toEqual([]);
   });
 
   it("skip no test", () => {

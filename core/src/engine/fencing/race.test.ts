@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { NodeView, PolicyInit } from "../../ports/index.js";
 import { DEFAULT_RULES } from "./fence-case.js";
@@ -26,8 +26,8 @@ describe("the delay before fencing", () => {
     expect(headStartMs(race("cluster1", 0, undefined), RULES)).toBe(10_000);
   });
 
-  it("always differs between both sides", () => {
-    fc.assert(
+  it("always differs between both sides", async () => {
+    await fc.assert(
       fc.property(fc.nat(5), fc.nat(5), fc.integer({ min: 1, max: 9000 }), (one, other, delayMs) => {
         const rules = { ...RULES, delayMs: { master: delayMs, cluster1: delayMs } };
         const master = headStartMs(race("master", one, other), rules);

@@ -50,13 +50,13 @@ describe("a report that a node has disconnected", () => {
     expect(changes(runTo(target, 1111))).toEqual(["cluster1 active>dead silent"]);
   });
 
-  it("never changes the state of a node, whatever else happens", () => {
+  it("never changes the state of a node, whatever else happens", async () => {
     const step = fc.record({
       waitMs: fc.integer({ min: 0, max: 400 }),
       hears: fc.boolean(),
       hints: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const [told, untold] = [joined(), joined()];
         let nowMs = 100;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { acknowledgeable } from "./reliability.js";
 import { SequenceTracker } from "./sequence-tracker.js";
@@ -32,8 +32,8 @@ describe("the sequence numbers of a peer", () => {
     expect(tracker.accept(2)).toEqual({ kind: "duplicate" });
   });
 
-  it("are each accepted exactly once, in any order and with repetitions", () => {
-    fc.assert(
+  it("are each accepted exactly once, in any order and with repetitions", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 200 }), (arrivals) => {
         const tracker = new SequenceTracker();
         const first = arrivals[0] ?? 0;

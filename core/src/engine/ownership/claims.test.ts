@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { EMPTY_RECORD, type RunState } from "../../ports/index.js";
 import { HomeDirector } from "../home/home-director.js";
@@ -13,8 +13,8 @@ const anyClaim: fc.Arbitrary<Claim> = fc.record({
 });
 
 describe("the order of claims", () => {
-  it("is total: all nodes agree on the winner", () => {
-    fc.assert(
+  it("is total: all nodes agree on the winner", async () => {
+    await fc.assert(
       fc.property(anyClaim, anyClaim, anyClaim, fc.constantFrom("a", "b", "c"), (x, y, z, home) => {
         const [xy, yx, yz, xz] = [
           compareClaims(x, y, home),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { because } from "../reason.js";
 import { textMessage } from "../../ports/index.js";
@@ -86,8 +86,8 @@ describe("a node's report", () => {
     expect(decodeReport(textMessage({ [REPORT_FIELD]: text }))?.groups.size).toBe(count);
   });
 
-  it("never throws when the text is not a report", () => {
-    fc.assert(
+  it("never throws when the text is not a report", async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
         expect(() => decodeReport(textMessage({ [REPORT_FIELD]: text }))).not.toThrow();
       }),

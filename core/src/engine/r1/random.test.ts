@@ -106,7 +106,7 @@ function views(bravo: NodeState): readonly NodeView[] {
   }));
 }
 
-test("random inputs cause no exception and a bounded number of outputs", () => {
+test("random inputs cause no exception and a bounded number of outputs", async () => {
   const step = fc.record({ input, afterMs: fc.constantFrom(0, 20, 1000, 5000, 40_000), bravo: state });
   const init = fc.record({
     failback: fc.constantFrom("on" as const, "off" as const, "legacy" as const),
@@ -136,5 +136,5 @@ test("random inputs cause no exception and a bounded number of outputs", () => {
       expect(machine.view().groups).toHaveLength(groups.length);
     }
   });
-  fc.assert(property, { numRuns: 400 });
+  await fc.assert(property, { numRuns: 400 });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { EMPTY_RECORD, textMessage, type EngineEvent, type PolicyOutput } from "../../ports/index.js";
 import { RecordKeeper } from "./record-keeper.js";
@@ -46,8 +46,8 @@ describe("the saved cluster record", () => {
     }
   });
 
-  it("never causes an exception, whatever it contains", () => {
-    fc.assert(
+  it("never causes an exception, whatever it contains", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.constantFrom(...Object.keys(saved())), (value, name) => {
         for (const restored of [value, { ...saved(), [name]: value }]) {
           const { keeper } = new One(restored);

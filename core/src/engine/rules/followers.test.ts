@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { MUST_SCORE } from "../../ports/index.js";
 import { NOTHING } from "../settings/operator-views.js";
@@ -47,7 +47,7 @@ it.each<Link>([{ kind: "apart" }, { kind: "together" }, { kind: "together", scor
   },
 );
 
-it("has the result of adding the followers one by one, until no node would be left", () => {
+it("has the result of adding the followers one by one, until no node would be left", async () => {
   const value = fc.constantFrom(0, 0, 0, 1, 100, -100, 600_000, -600_000, MUST_SCORE, -MUST_SCORE);
   const scores = fc.tuple(value, value, value).map(scoresOf);
   const link = fc.constantFrom<Link>(
@@ -55,7 +55,7 @@ it("has the result of adding the followers one by one, until no node would be le
     { kind: "together" },
     { kind: "together", score: 500_000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(scores, fc.array(fc.tuple(link, scores), { minLength: 1 }), (first, chain) => {
       let [sums, factor] = [[...first.values()], 1];
       for (const [one, own] of chain) {

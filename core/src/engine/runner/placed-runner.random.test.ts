@@ -40,8 +40,8 @@ const mishaps: fc.Arbitrary<Deed> = fc.oneof(
   fc.constant<Deed>(({ troubles }) => troubles.clear()),
 );
 
-it("reaches the requested state once nothing fails any more", () => {
-  fc.assert(
+it("reaches the requested state once nothing fails any more", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(wishes, mishaps), { maxLength: 40, size: "max" }), (deeds) => {
       const group = promotableGroup({ monitorEveryMs: 1000 });
       const { runner, services, troubles } = group;
@@ -63,8 +63,8 @@ it("reaches the requested state once nothing fails any more", () => {
   );
 });
 
-it("demotes resources before it stops anything, and reports a group as demoted only when it is", () => {
-  fc.assert(
+it("demotes resources before it stops anything, and reports a group as demoted only when it is", async () => {
+  await fc.assert(
     fc.property(fc.array(wishes, { maxLength: 40, size: "max" }), (deeds) => {
       const group = promotableGroup({ monitorEveryMs: 1000 });
       const wrong: string[] = [];

@@ -1,5 +1,5 @@
 // A change adds a service to a group that runs, and the service does or does not start.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { GroupMember } from "../../ports/index.js";
 import { BROKEN, PlacedGroup } from "../../testing/placed-group.js";
@@ -108,7 +108,7 @@ it("a new service before a database starts after that has stopped, and its remov
   expect(remedies(group.settle())).toEqual(["start db"]);
 });
 
-it("after any changes the services have started in their order, and no database has run beside a start before it", () => {
+it("after any changes the services have started in their order, and no database has run beside a start before it", async () => {
   const names = fc.shuffledSubarray(["ip1", "ip2", "db", "disk", "cache", "nginx"], { minLength: 1 });
   const inserted = fc.tuple(fc.nat(6), fc.constantFrom("one", "two", "cache2"));
   const step = fc.record({
@@ -116,7 +116,7 @@ it("after any changes the services have started in their order, and no database 
     fails: fc.boolean(),
     forMs: fc.constantFrom(0, 1000, 5000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(names, fc.array(step, { maxLength: 5 }), (first, steps) => {
       let list: readonly string[] = first;
       const group = serving(list);

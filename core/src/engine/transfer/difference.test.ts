@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { difference, patched } from "./difference.js";
 
@@ -10,8 +10,8 @@ const text = fc.oneof(
   fc.string(),
 );
 
-it("gives the text back from any base", () => {
-  fc.assert(
+it("gives the text back from any base", async () => {
+  await fc.assert(
     fc.property(text, text, (base, next) => void expect(patched(base, difference(base, next))).toBe(next)),
     { numRuns: 3000 },
   );

@@ -1,5 +1,5 @@
 // A download and its source, with a network between them that does what it likes.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { textMessage } from "../../ports/index.js";
 import { Download } from "./download.js";
@@ -14,8 +14,8 @@ const happening = fc.record({
   number: fc.nat(1000),
 });
 
-it("has the wanted text in the end, and never a wrong one, whatever was lost, repeated or forgotten before", () => {
-  fc.assert(
+it("has the wanted text in the end, and never a wrong one, whatever was lost, repeated or forgotten before", async () => {
+  await fc.assert(
     fc.property(fc.array(happening, { maxLength: 60 }), (happenings) => {
       const [download, texts, sent] = [new Download(), new Map([[0, ""]]), [] as Piece[]];
       let [source, nowMs, wallMs] = [new Source(2), 0, 1e9];

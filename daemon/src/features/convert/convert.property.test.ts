@@ -196,8 +196,8 @@ const generated = fc
   });
 
 describe("generated files", () => {
-  it("mean the same after converting to systole.yaml and back", () => {
+  it("mean the same after converting to systole.yaml and back", async () => {
     const keepsMeaning = fc.property(generated, (files) => expectSame(files));
-    expect(() => fc.assert(keepsMeaning, { numRuns: 60 })).not.toThrow();
+    await expect(fc.assert(keepsMeaning, { numRuns: 60 })).resolves.toBeUndefined();
   });
 });

@@ -1,7 +1,7 @@
 // The recorders of a cluster are told what their nodes see, and the merged history must say what users saw.
 import type { GroupView } from "@systole/core/ports";
 import { HISTORY_LIMITS, SpanRecorder } from "@systole/core/spans";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { failure } from "../../node/control/call-answers.js";
@@ -384,7 +384,7 @@ a alpha, b bravo, ! not served
     expect(read(5000).groups.map(({ spans }) => spans[0]?.state)).toEqual(["unknown", "served"]);
   });
 
-  it("covers the period without holes, whatever the nodes see and however their clocks jump", () => {
+  it("covers the period without holes, whatever the nodes see and however their clocks jump", async () => {
     const node = fc.constantFrom(...NODES);
     const step = fc.record({
       by: node,
@@ -394,7 +394,7 @@ a alpha, b bravo, ! not served
       isCutOff: fc.boolean(),
       restarts: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1 }), (steps) => {
         const one = cluster();
         for (const { by, at, web, dead, isCutOff, restarts } of steps) {

@@ -52,7 +52,7 @@ async function relay(change: (chunk: Buffer) => void) {
   const server = createServer((near) => {
     const far = connect(port, "127.0.0.1");
     sockets.push(near, far);
-    near.on("data", (chunk) => {
+    near.on("data", (chunk: Buffer) => {
       change(chunk);
       far.write(chunk);
     });

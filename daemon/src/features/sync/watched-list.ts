@@ -1,7 +1,6 @@
 // Keeps the last list of a group's files until the kernel reports a change in one of their directories.
 //
 // A list counts only if its directories were watched before its scan began. A notice ends all watches, so a busy directory costs no more than scans do.
-import { setMaxListeners } from "node:events";
 import { dirname, join } from "node:path";
 import { isSameData } from "@systole/core";
 import type { Machine } from "../../kit/machine.js";
@@ -26,8 +25,6 @@ export class WatchedList {
     private readonly machine: Machine,
     private readonly signal: AbortSignal,
   ) {
-    // All groups share the signal, and Node.js 20 warns of the eleventh listener.
-    setMaxListeners(0, signal);
     signal.addEventListener("abort", () => this.forget());
   }
 

@@ -1,6 +1,6 @@
 // The metrics of a sample status, and the counters after failures of a simulated cluster.
 import { EMPTY_RECORD } from "@systole/core/ports";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { alertsOf } from "../../node/status/alerts.js";
 import { statusDocument } from "../../node/status/status-document.js";
@@ -149,7 +149,7 @@ describe("the labels of ha_cluster_exporter", () => {
     });
   });
 
-  it("are never the same for two series, whatever the status", () => {
+  it("are never the same for two series, whatever the status", async () => {
     const name = fc.constantFrom("master", "cluster1", 'a"b');
     const state = fc.constantFrom("stopped", "starting", "started", "stopping", "failed", "unknown");
     const resources = fc.array(fc.record({ name, agent: name, state }), { maxLength: 2 });
@@ -173,7 +173,7 @@ describe("the labels of ha_cluster_exporter", () => {
       agreedConfiguration: false,
     }));
     const quorums = fc.array(fc.record({ name, answers: fc.boolean() }));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(group),
         fc.option(record, { nil: undefined }),

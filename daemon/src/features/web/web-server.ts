@@ -132,10 +132,11 @@ export class WebServer {
     { headers, socket }: IncomingMessage,
     { users }: WebConfig,
   ): Promise<Page | { readonly user: string | undefined }> {
-    if (users === undefined)
-      return {
-        user: isSecure(socket) && socket.authorized ? socket.getPeerCertificate().subject?.CN : undefined,
-      };
+    if (users === undefined) {
+      const names =
+        isSecure(socket) && socket.authorized ? socket.getPeerCertificate().subject?.CN : undefined;
+      return { user: Array.isArray(names) ? names.join(", ") : names };
+    }
     const admission = await this.#passwords.check(headers.authorization, users);
     if (typeof admission === "object") return admission;
     switch (admission) {

@@ -52,8 +52,8 @@ function pcapOf(packets: readonly Uint8Array[], linkType = 101): Uint8Array {
 }
 
 describe("any frame", () => {
-  it("is printed as JSON in printable ASCII", () => {
-    fc.assert(
+  it("is printed as JSON in printable ASCII", async () => {
+    await fc.assert(
       fc.property(anything, (bytes) => {
         const line = jsonLine(readFrame(bytes, { keys, reencode: true }));
         expect(/^[ -~]*\n$/.test(line)).toBe(true);
@@ -62,9 +62,9 @@ describe("any frame", () => {
     );
   });
 
-  it("is printed as one line without control characters", () => {
+  it("is printed as one line without control characters", async () => {
     const datagram: Datagram = { from: "a", to: "b", ports: [694, 694], payload: new Uint8Array() };
-    fc.assert(
+    await fc.assert(
       fc.property(anything, (payload) => {
         const seen = { ...datagram, payload, wallMs: 0 };
         for (const line of [packetLine(seen, keys), packetLine(seen, undefined), packetJson(seen, keys)]) {
@@ -110,8 +110,8 @@ describe("the output of tcpdump", () => {
     }
   });
 
-  it("can contain random packets", () => {
-    fc.assert(
+  it("can contain random packets", async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 200 }),
         fc.constantFrom(0, 1, 101, 113, 276),
@@ -155,9 +155,9 @@ describe("IPv4 fragments", () => {
     expect(taken.at(-1)?.payload).toHaveLength(60_000);
   });
 
-  it("can have any offset and length", () => {
+  it("can have any offset and length", async () => {
     const piece = fc.record({ offset: fc.nat(65_528), more: fc.boolean(), id: fc.nat(3) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(piece, fc.nat(3000)), { maxLength: 40 }), (list) => {
         const datagrams = new Datagrams();
         for (const [changes, length] of list) {

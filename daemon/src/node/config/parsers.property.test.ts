@@ -53,14 +53,14 @@ describe("for any text", () => {
     ["ha.cf", parseHaCf],
     ["authkeys", parseAuthKeys],
     ["haresources", parseHaResources],
-  ])("the parser of %s returns, and its problems have positions inside the text", (_name, parse) => {
+  ])("the parser of %s returns, and its problems have positions inside the text", async (_name, parse) => {
     const property = fc.property(text, (source) => {
       expect(faultyProblems(source, parse(source, "f").problems)).toEqual([]);
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 
-  it("every resource has an agent, or a message that says why not", () => {
+  it("every resource has an agent, or a message that says why not", async () => {
     const lookup = {
       resourceDirectory: "/r",
       initDirectory: "/i",
@@ -76,10 +76,10 @@ describe("for any text", () => {
       const found = words.map((resource) => resolveResource(resource.text, lookup));
       expect(found.filter((resolution) => !resolution.ok && resolution.message === "")).toEqual([]);
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   });
 
-  it("no problem of authkeys repeats a key", () => {
+  it("no problem of authkeys repeats a key", async () => {
     const secret = "Xq9Zv7Kp";
     const words = fc.constantFrom(
       secret,
@@ -94,7 +94,7 @@ describe("for any text", () => {
       `1${secret}`,
     );
     const lines = fc.array(fc.array(words, { maxLength: 5 }), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(lines, (file) => {
         const { problems } = parseAuthKeys(file.map((part) => part.join(" ")).join("\n"), "authkeys");
         expect(JSON.stringify(problems)).not.toContain(secret);

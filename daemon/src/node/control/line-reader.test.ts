@@ -14,8 +14,8 @@ function read(maxBytes: number, chunks: readonly Buffer[]) {
   return { lines, tooLong };
 }
 
-it("returns the same lines for chunks of any size", () => {
-  fc.assert(
+it("returns the same lines for chunks of any size", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.string({ unit: "grapheme", maxLength: 9 })),
       fc.integer({ min: 1, max: 5 }),

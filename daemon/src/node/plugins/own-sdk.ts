@@ -1,6 +1,6 @@
 // Gives plugins the SDK of this program: authors as a link in their package, for the compiler; plugins on a node when they are imported. So plugins build
 // without a registry that has our packages, and always against the Systole that runs them.
-import module from "node:module";
+import { registerHooks } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import type { Files } from "@systole/core/files";
 import { SystoleError } from "@systole/core/ports";
@@ -47,34 +47,6 @@ export function linkSdk(machine: Machine, directory: string): boolean {
   return true;
 }
 
-/** What this file uses of `module.registerHooks`, which exists from Node.js 22.15 on. */
-interface SynchronousHooks {
-  registerHooks?(hooks: {
-    resolve(
-      specifier: string,
-      context: Context,
-      next: (specifier: string, context: Context) => unknown,
-    ): unknown;
-  }): void;
-}
-
-interface Context {
-  readonly parentURL?: string | undefined;
-}
-
-/** The same hook for older versions of Node.js, which run it in a thread of its own. */
-const HOOK_IN_THREAD = `let program;
-export const initialize = (url) => { program = url; };
-export async function resolve(specifier, context, next) {
-  if (!specifier.startsWith("@systole/")) return next(specifier, context);
-  try {
-    return await next(specifier, context);
-  } catch (error) {
-    if (error?.code !== "ERR_MODULE_NOT_FOUND") throw error;
-    return next(specifier, { ...context, parentURL: program });
-  }
-}`;
-
 let isOffered = false;
 
 /** Lets a plugin whose directory has no SDK import that of this program. Does nothing for other plugins. */
@@ -85,12 +57,6 @@ export function offerSdk(files: Files, directory: string): void {
   if (hasSdk || isOffered) return;
   isOffered = true;
   const program = import.meta.url;
-  const { registerHooks } = module as SynchronousHooks;
-  if (registerHooks === undefined) {
-    const hook = `data:text/javascript,${encodeURIComponent(HOOK_IN_THREAD)}`;
-    module.register(hook, { data: program });
-    return;
-  }
   registerHooks({
     resolve(specifier, context, next) {
       if (!specifier.startsWith("@systole/")) return next(specifier, context);

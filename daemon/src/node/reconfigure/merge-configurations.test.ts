@@ -1,6 +1,6 @@
 // Tests the three-way merge of systole.yaml, and how the base of an operator's file is found.
 import "../../features.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
 import { machine } from "../../testkit/real-machine.js";
@@ -58,7 +58,7 @@ describe("a merge", () => {
     expect(parse(text)).toEqual({ resources: { a: { x: 2 }, b: { x: 1 }, c: {} } });
   });
 
-  it("means the same from either side, unless both see a conflict", () => {
+  it("means the same from either side, unless both see a conflict", async () => {
     const group = fc.dictionary(fc.constantFrom("x", "y"), fc.nat(1));
     const file = fc.dictionary(fc.constantFrom("a", "b", "c"), group).map((groups) => stringify({ groups }));
     const isSymmetric = fc.property(file, file, file, (base, ours, theirs) => {
@@ -67,7 +67,7 @@ describe("a merge", () => {
       fc.pre(one.conflicts.length === 0);
       expect(parse(one.text)).toEqual(parse(other.text));
     });
-    fc.assert(isSymmetric);
+    await fc.assert(isSymmetric);
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
 import { machine } from "../../testkit/real-machine.js";
@@ -25,8 +25,8 @@ const settings = optional({
 });
 
 describe("changes of start settings", () => {
-  it("lead from any file to any other, keep its comments, and do nothing the second time", () => {
-    fc.assert(
+  it("lead from any file to any other, keep its comments, and do nothing the second time", async () => {
+    await fc.assert(
       fc.property(settings, settings, (one, other) => {
         const [before = "", after = ""] = [one, other].map(
           (part) => `# mine\ncluster: web\n${stringify({ policy: "placement", ...part })}`,
@@ -86,7 +86,7 @@ describe("old and new settings side by side", () => {
     expect(needsAllNodes("cluster: a", witness("a"))).toBe(true);
   });
 
-  it("never let a node send too rarely for the deadtime of another", () => {
+  it("never let a node send too rarely for the deadtime of another", async () => {
     const timings = fc
       .tuple(fc.integer({ min: 20, max: 10_000 }), fc.integer({ min: 3, max: 30 }))
       .map(([keepaliveMs, times]) => ({
@@ -97,7 +97,7 @@ describe("old and new settings side by side", () => {
         pingDeadMs: 0,
         maxRetransmitDelayMs: 0,
       }));
-    fc.assert(
+    await fc.assert(
       fc.property(timings, timings, (before, after) => {
         const changes = timingsBetween(before, after);
         const msOf = (key: string) =>

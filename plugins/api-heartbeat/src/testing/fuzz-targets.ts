@@ -28,7 +28,7 @@ function exchange(path: string, bytes: Uint8Array): Promise<Buffer> {
   return new Promise((resolve) => {
     const socket = connect(path);
     const received: Buffer[] = [];
-    socket.on("data", (chunk) => received.push(chunk));
+    socket.on("data", (chunk: Buffer) => received.push(chunk));
     socket.on("error", () => undefined);
     socket.on("close", () => resolve(Buffer.concat(received)));
     socket.end(bytes);

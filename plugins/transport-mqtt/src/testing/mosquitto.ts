@@ -133,7 +133,7 @@ async function answers(port: number): Promise<boolean> {
 
 type BrokerInput = MqttConfigInput["brokers"][number];
 
-export const never = new AbortController().signal;
+export const never: AbortSignal = new AbortController().signal;
 
 /** Records what a node has received, the oldest first. */
 export class RecordingReceiver implements FrameReceiver {

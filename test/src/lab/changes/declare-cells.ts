@@ -21,7 +21,7 @@ export function declareCells(cells: readonly Cell[]): void {
       afterAll(close);
 
       for (const cell of own) {
-        it.sequential(`${cell.act}`, { timeout: CELL_TIMEOUT_MS }, async () => {
+        it(`${cell.act}`, { concurrent: false, timeout: CELL_TIMEOUT_MS }, async () => {
           cluster ??= { lab: await openSetup(cell), setup: cell };
           const faults = await carryOut(cluster, cell, cell !== own.at(-1)).catch((error: unknown) => [
             String(error),

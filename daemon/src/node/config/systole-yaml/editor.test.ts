@@ -1,5 +1,5 @@
 // Tests the reader and the editor of systole.yaml together.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { stringify } from "yaml";
 import { rewritten } from "./editor.js";
@@ -19,7 +19,7 @@ it.each([
   expect(rewritten(before, settingsOf(after) ?? {})).toBe(after);
 });
 
-it("gives any text any meaning, and keeps the lines of other settings", () => {
+it("gives any text any meaning, and keeps the lines of other settings", async () => {
   const { map } = fc.letrec<{ map: Record<string, unknown>; value: unknown }>((tie) => ({
     map: fc.dictionary(fc.constantFrom("a", "b", "7", "c: d"), tie("value"), { noNullPrototype: true }),
     value: fc.oneof(
@@ -41,7 +41,7 @@ it("gives any text any meaning, and keeps the lines of other settings", () => {
     expect(settingsOf(edited)).toEqual({ other: 750, ...is });
     expect(edited).toContain("other:   0750");
   });
-  fc.assert(isExact);
+  await fc.assert(isExact);
 });
 
 it.each(["0750", "1.10", "12345678901234567890", "1e999", "True"])(
