@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { hasProgram } from "../lab-kit/requirements.js";
+import { licensedNode } from "./licensed-node.js";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const ARCHIVE = `node-v26.99.0-linux-${process.arch}.tar.gz`;
@@ -23,6 +24,7 @@ gpg --export releaser > keyring; gpg -u releaser --detach-sign ${LIST}; gpg -u s
 
 let directory: string;
 let server: Server;
+let running: string;
 
 const shell = (script: string): unknown =>
   execFileSync("sh", ["-ec", script], { cwd: directory, stdio: "pipe" });
@@ -35,7 +37,7 @@ function node(...args: readonly string[]): Promise<{ ok: boolean; out: string; e
     SYSTOLE_NODE_CACHE: join(directory, "cache"),
   };
   return new Promise((resolve) => {
-    execFile(process.execPath, args, { cwd: ROOT, env }, (error, out, err) =>
+    execFile(running, args, { cwd: ROOT, env }, (error, out, err) =>
       resolve({ ok: !error, out: out.trim(), err }),
     );
   });
@@ -51,6 +53,7 @@ describe.runIf(["gpg", "gpgv", "curl"].every((name) => hasProgram(name)))("the r
   beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), "systole-runtime-"));
     shell(PUBLISH);
+    running = licensedNode(join(directory, "running"));
     server = createServer(({ url = "" }, response) =>
       readFile(join(directory, url), (error, bytes) => response.writeHead(error ? 404 : 200).end(bytes)),
     );
@@ -89,8 +92,8 @@ describe.runIf(["gpg", "gpgv", "curl"].every((name) => hasProgram(name)))("the r
   });
 
   it.each([
-    ["2028-04-30", false],
-    ["2028-05-01", true],
+    ["2029-04-30", false],
+    ["2029-05-01", true],
   ])("is named by a build on %s, which warns of its end: %s", async (day, warns) => {
     const clock = `--import=data:text/javascript,Date.now=()=>${Date.parse(day)}`;
     const { err } = await node(clock, "scripts/package-linux.mjs", "archive", "--runtime", "official");

@@ -11,8 +11,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { licensedNode } from "../lab/licensed-node.js";
 import { PROGRAMS, type ClusterProgram } from "../lab-kit/programs.js";
 import { ROOT } from "./surface.js";
 
@@ -74,7 +75,7 @@ export async function releasedLauncher(release: Release): Promise<string> {
   return join(await releasedCheckout(COMMITS[release]), "bin/systole");
 }
 
-/** The Debian package of a release, as that builds it. That of 1.0.0 has no runtime, and that of ae89503 has the Node.js in `PATH`. */
+/** The Debian package of a release, as that builds it. That of 1.0.0 has no runtime, and that of ae89503 has the running Node.js. */
 export async function releasedDebianPackage(release: Exclude<Release, "0.1.0">): Promise<string> {
   const finished = join(CACHE, `systole_${release}.deb`);
   if (existsSync(finished)) return finished;
@@ -83,7 +84,9 @@ export async function releasedDebianPackage(release: Exclude<Release, "0.1.0">):
   const directory = mkdtempSync(join(tmpdir(), "systole-released-"));
   try {
     const script = `git archive ${COMMITS[release]} | tar -x -C "$0" && cd "$0" && npm run package:deb && mv build/*.deb "$1"`;
-    await execute("sh", ["-c", script, directory, finished], { cwd: ROOT, timeout: TIMEOUT_MS });
+    const bin = dirname(licensedNode(join(directory, "node")));
+    const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
+    await execute("sh", ["-c", script, directory, finished], { cwd: ROOT, env, timeout: TIMEOUT_MS });
     return finished;
   } finally {
     rmSync(directory, { recursive: true, force: true });

@@ -14,9 +14,10 @@ let deb: string;
 beforeAll(async () => {
   deb = builtPackage("deb");
   site = await Site.open(12);
-  cluster = await startWebCluster(site, await releasedDebianPackage("1.0.0"), async (machine) =>
-    machine.must(`cp ${await machine.receive(process.execPath)} ${OWN_NODE}`),
-  );
+  cluster = await startWebCluster(site, await releasedDebianPackage("1.0.0"), async (machine) => {
+    await machine.install("libatomic1");
+    await machine.must(`cp ${await machine.receive(process.execPath)} ${OWN_NODE}`);
+  });
 });
 
 afterAll(() => site.close());
