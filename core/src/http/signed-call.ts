@@ -171,6 +171,6 @@ function causeOf(cause: unknown): string {
   if (!(inner instanceof Error)) return String(inner);
   const isUnknownSigner = "code" in inner && UNKNOWN_SIGNER.has(inner.code);
   if (!isUnknownSigner) return inner.message || inner.name;
-  // After a semicolon, Node.js 24 advises an option of its own.
+  // After a semicolon, Node.js advises an option of its own.
   return `${inner.message.split(";")[0]}; \`ca\` names an authority of one's own`;
 }

@@ -8,11 +8,18 @@ import { membersOf, nodeState } from "./states.js";
 const RENEW_MS = 5000;
 
 export function Links({ status }: { status: StatusDocument }): VNode {
-  const settings = useAnswer<Settings>("settings", RENEW_MS)?.value;
+  const answer = useAnswer<Settings>("settings", RENEW_MS);
+  const settings = answer?.value;
   return (
     <>
       <Peers status={status} settings={settings} />
-      <Quorums status={status} configured={settings?.quorums ?? []} />
+      <Section title="Witnesses, quorums and ping nodes">
+        {settings === undefined ? (
+          <Missing answer={answer} meanwhile="Asking for the settings" />
+        ) : (
+          <Quorums status={status} configured={settings.quorums} />
+        )}
+      </Section>
       <Section title="Fence devices">
         <Devices />
       </Section>
@@ -95,7 +102,7 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
     }),
   ];
   return (
-    <Section title="Witnesses, quorums and ping nodes">
+    <>
       <p class="quiet">
         These third votes decide which nodes may serve when the nodes do not hear each other.{" "}
         {members.filter(({ state }) => state === "active").length} of {members.length} nodes are active.
@@ -134,7 +141,7 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
           ))}
         </Table>
       )}
-    </Section>
+    </>
   );
 }
 

@@ -144,6 +144,17 @@ describeInLab("the page", () => {
     await page.keyboard.press("Escape");
   });
 
+  it("does not say that no quorum is configured before it knows the settings", async () => {
+    const quorums = region("Witnesses, quorums and ping nodes");
+    await page.route("**/settings", () => undefined);
+    await follow("Links and quorum");
+    await quorums.waitFor();
+    expect(await quorums.innerText()).not.toContain("None is configured");
+    await page.unrouteAll();
+    await textOf(quorums).toContain("majority");
+    await follow("Now");
+  });
+
   it("fits a phone in every view", async () => {
     await page.setViewportSize({ width: 360, height: 700 });
     for (const link of ["Story", "Links and quorum", "What if", "Now", "web"]) {
