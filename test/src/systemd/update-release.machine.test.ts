@@ -56,7 +56,9 @@ it("loses no request, and leaves the new daemon on every node", async () => {
       version,
     );
     expect(new Set(await runtimesOf(machine))).toEqual(new Set([RUNTIME]));
-    expect(await machine.must(`${RUNTIME} --version`)).toMatch(/^v24\./);
+    expect(await machine.must("dpkg-deb --field new.deb Static-Built-Using")).toBe(
+      `nodejs (= ${await machine.must(`${RUNTIME} -p process.versions.node`)})`,
+    );
   }
   expect(await findingsOn(alpha)).toEqual([]);
   await expect.poll(() => alpha.must("systole record --json")).toContain('"consensus"');
