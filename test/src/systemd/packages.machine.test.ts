@@ -74,7 +74,7 @@ it("the RPM is installed, upgraded under its daemon, and removed", async () => {
   await machine.install("rpm", "nftables");
   const file = await machine.receive(builtPackage("rpm"));
   const needs = (await machine.must(`rpm -qp --requires ${file}`)).split("\n");
-  const ofTheSystem = /^(rpmlib|rtld|config)\(|^(ld-linux\S*|lib(c|m|dl|pthread|gcc_s|stdc\+\+))\.so/;
+  const ofTheSystem = /^(rpmlib|rtld|config)\(|^(ld-linux\S*|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+))\.so/;
   expect(new Set(needs.filter((name) => !ofTheSystem.test(name)))).toEqual(
     new Set(["/bin/sh", "coreutils", "findutils", "iproute", "nftables", "shadow-utils"]),
   );
