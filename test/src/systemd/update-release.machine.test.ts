@@ -56,6 +56,8 @@ it("loses no request, and leaves the new daemon on every node", async () => {
       version,
     );
     expect(new Set(await runtimesOf(machine))).toEqual(new Set([RUNTIME]));
+    expect(await machine.must(`${RUNTIME} --version`)).toMatch(/^v26\./);
+    // The former package may have the same line of Node.js.
     expect(await machine.must("dpkg-deb --field new.deb Static-Built-Using")).toBe(
       `nodejs (= ${await machine.must(`${RUNTIME} -p process.versions.node`)})`,
     );
