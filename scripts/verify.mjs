@@ -52,17 +52,19 @@ function printReasons(due) {
 /** @type {(jobs: readonly Job[], trustsGreen: boolean) => Promise<void>} */
 async function verify(jobs, trustsGreen) {
   const before = currentResults();
-  const due = dueJobs(jobs, before, trustsGreen);
-  if (due.size === 0) return;
-  printReasons(due);
+  const needing = [...dueJobs(jobs, before, trustsGreen).keys()];
+  if (needing.length === 0) return;
   if (!(await step("build", BUILD))) return;
   const provided = new Map();
-  for (const need of new Set([...due.keys()].flatMap(({ needs, optional = [] }) => [...needs, ...optional])))
+  for (const need of new Set(needing.flatMap(({ needs, optional = [] }) => [...needs, ...optional])))
     provided.set(need, await step(need, need));
   const snapshot = new Snapshot();
   const results = currentResults();
   if (results.tree !== before.tree)
     return console.error("Files were edited during the build, so no test was run. Run verify again.");
+  // On a new machine, results from another one hold only now that their packages are installed.
+  const due = dueJobs(needing, results, trustsGreen);
+  printReasons(due);
   if (!snapshot.isCopied)
     console.log(
       "The checkout cannot be mounted anew, so any change will repeat these jobs. Run as root, outside /var.",

@@ -6,6 +6,7 @@ import { release } from "node:os";
 import { resolve } from "node:path";
 import { changesOf } from "./inputs.mjs";
 import { codeOf } from "./page-code.mjs";
+import { root } from "./run.mjs";
 
 /** @import { Change, Inputs } from "./inputs.mjs" */
 /** @import { Job } from "./parts.mjs" */
@@ -88,7 +89,7 @@ export class Results {
   whyOutdated(job) {
     const result = this.last(job);
     if (result === undefined) return "it has no result";
-    if (result.command !== job.command.join(" ")) return "its list of tests has changed";
+    if (result.command !== commandOf(job)) return "its list of tests has changed";
     const gone = factsIn(result.runtime).find((fact) => !this.runtime.has(fact));
     if (gone !== undefined) return `it ran with ${gone}`;
     const all = this.#changesSince(result.tree);
@@ -103,7 +104,7 @@ export class Results {
   record(job, { output, ...outcome }, inputs) {
     const facts = [...this.runtime].join("\n");
     const runtime = `runtime-${createHash("sha1").update(facts).digest("hex").slice(0, 12)}.txt`;
-    const result = { ...outcome, command: job.command.join(" "), tree: this.tree, runtime, inputs };
+    const result = { ...outcome, command: commandOf(job), tree: this.tree, runtime, inputs };
     replace(`${DIRECTORY}/${runtime}`, facts);
     replace(logOf(job), output);
     replace(`${pathOf(job)}.json`, JSON.stringify(result));
@@ -115,6 +116,9 @@ export class Results {
     return this.#changes.get(tree);
   }
 }
+
+/** The command without the path of the checkout, so that a result also holds in another clone. @type {(job: Job) => string} */
+const commandOf = ({ command }) => command.join(" ").replaceAll(root, "");
 
 /** @type {(job: Job) => string} */
 const pathOf = ({ name }) => `${DIRECTORY}/${name.replaceAll(/[^\w.]+/g, "-")}`;
