@@ -1,9 +1,9 @@
 // `npm run verify` repeats exactly the jobs that a change can affect. It runs here in a small repository, whose jobs are shell commands.
 import { execFileSync, spawnSync } from "node:child_process";
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { labAbility } from "../lab-kit/requirements.js";
 import { ROOT } from "./linux-package.js";
 
@@ -38,8 +38,8 @@ function write(path: string, text = "{}\n") {
   writeFileSync(join(repository, path), text);
 }
 
-function verify(args: string[], env = {}) {
-  const options = { cwd: repository, encoding: "utf8", env: { PATH: process.env.PATH, ...env } } as const;
+function verify(args: string[], env = {}, cwd = repository) {
+  const options = { cwd, encoding: "utf8", env: { PATH: process.env.PATH, ...env } } as const;
   return spawnSync(process.execPath, ["scripts/verify.mjs", ...args], options);
 }
 
@@ -112,6 +112,28 @@ describe.runIf(labAbility().kind === "root" || process.env.CI === "true")("verif
     appendFileSync(join(repository, "docs/one.md"), "more");
     expect(verify(["page"], { SYSTOLE_SEEDS: "7" }).status).toBe(0);
     expect(verify(["--status", "page"]).stdout).toContain("because it ran with SYSTOLE_SEEDS=7");
+  });
+
+  it("takes a result to another clone, on a machine that has yet to install its packages", () => {
+    const outside = mkdtempSync(join(tmpdir(), "systole-verify-"));
+    onTestFinished(() => rmSync(outside, { recursive: true }));
+    const [clone, packages, runs] = ["clone", "packages", "runs"].map((name) => join(outside, name));
+    writeFileSync(join(outside, "dpkg-query"), `#!/bin/sh\ncat ${packages}\n`, { mode: 0o755 });
+    const env = { PATH: `${outside}:${process.env.PATH}` };
+    write(
+      "scripts/tests/parts.mjs",
+      `import { root } from "./run.mjs";
+      export const BUILD = "true";
+      export const JOBS = [{ part: "all", name: "moved", needs: ["echo package nginx 1 >${packages}"],
+        command: ["sh", "-c", "echo ran >>${runs}", root] }];`,
+    );
+    expect(verify([], env).status).toBe(0);
+
+    cpSync(repository, clone, { recursive: true });
+    rmSync(packages);
+    expect(verify(["--status"], env, clone).stdout).toContain("because it ran with package nginx 1");
+    expect(verify([], env, clone).status).toBe(0);
+    expect(readFileSync(runs, "utf8")).toBe("ran\n");
   });
 
   it("runs a failed job again", () => {
