@@ -1,6 +1,8 @@
 // `systole web` over real HTTP, in front of a real control socket.
-import { writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
+import { request as secureRequest } from "node:https";
 import { join } from "node:path";
 import { EMPTY_RECORD } from "@systole/core/ports";
 import { hashSync } from "bcryptjs";
@@ -272,6 +274,43 @@ describe("who may ask", () => {
     });
     writeFileSync(file, "http_server_config: { headers: { Two words: x } }\n");
     expect(() => new WebConfigFile(machine, file)).toThrow("Two words");
+  });
+
+  it("wants a certificate of the clients' authority, and takes its whole common name for the user", async () => {
+    await daemon.open(handle);
+    const cwd = daemon.directory;
+    const certificate = (name: string, subject: string, options = "") => {
+      const line = `req -x509 -newkey ed25519 -nodes -subj ${subject} -keyout ${name}.key -out ${name}.crt ${options}`;
+      execFileSync("openssl", line.trim().split(" "), { cwd, stdio: "pipe" });
+      return { cert: readFileSync(`${cwd}/${name}.crt`), key: readFileSync(`${cwd}/${name}.key`) };
+    };
+    const { cert: ca } = certificate("web", "/CN=web", "-addext subjectAltName=IP:127.0.0.1");
+    const signed = (subject: string) => certificate("client", subject, "-CA web.crt -CAkey web.key");
+    const webConfig = join(cwd, "web.yml");
+    writeFileSync(
+      webConfig,
+      "tls_server_config: { cert_file: web.crt, key_file: web.key, client_ca_file: web.crt, client_auth_type: RequireAndVerifyClientCert }\n",
+    );
+    const url = await serve({ webConfig, operator: ["alice"] });
+    const move = (client: object) =>
+      new Promise((resolve) => {
+        const options = {
+          ...client,
+          ca,
+          agent: false,
+          method: "POST",
+          headers: { "content-type": "application/json" },
+        };
+        secureRequest(`${url}/api/actions`, options, (response) => resolve(response.resume().statusCode))
+          .on("error", () => resolve("no answer"))
+          .end(JSON.stringify({ command: "move", group: "web", to: "cluster1" }));
+      });
+    for (const client of [{}, certificate("stranger", "/CN=alice")])
+      expect(await move(client)).toBe("no answer");
+    for (const subject of ["/CN=bob", "/CN=alice/CN=bob", "/CN=bob/CN=alice", "/O=alice"])
+      expect(await move(signed(subject))).toBe(403);
+    expect(operate).not.toHaveBeenCalled();
+    expect(await move(signed("/CN=alice"))).toBe(200);
   });
 
   it("refuses an authority of clients whose certificates it would not ask for", () => {
