@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { fetchTrusting, listen, type ListeningFunction } from "@systole/sdk/functions/node";
+import { processAt } from "@systole/sdk/node";
 import { RealClock } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { WitnessClient } from "./client.js";
@@ -95,8 +96,26 @@ describe("leases in files", () => {
     await expect(LeaseFiles.open(directory)).rejects.toThrow(`in use by process ${parent}`);
     await writeFile(join(directory, ".lock"), "4194305");
     const store = await files();
-    expect(await readFile(join(directory, ".lock"), "utf8")).toBe(String(process.pid));
+    expect((await readFile(join(directory, ".lock"), "utf8")).split(" ")[0]).toBe(String(process.pid));
     expect(await store.read("web")).toBeUndefined();
+  });
+
+  it("can be used after a power cut, when another process has the id of the last one", async () => {
+    const lock = join(directory, ".lock");
+    const store = await files();
+    const [, ownStart, boot] = (await readFile(lock, "utf8")).split(" ");
+    await store.close();
+    const startOf = (pid: number) => processAt(pid, () => true)?.startedAt;
+    expect(ownStart).toBe(startOf(process.pid));
+    const [pid, start] = [process.ppid, startOf(process.ppid)];
+    for (const living of [`${pid} ${start} ${boot}`, `${pid} ${start}`]) {
+      await writeFile(lock, living);
+      await expect(files()).rejects.toThrow(`in use by process ${pid}`);
+    }
+    for (const former of [`${pid} ${start}0 ${boot}`, `${pid} ${start}0`, `${pid} ${start} other-boot`]) {
+      await writeFile(lock, former);
+      await expect(files()).resolves.toBeDefined();
+    }
   });
 
   it("cause an error if they cannot be read, instead of counting as missing", async () => {

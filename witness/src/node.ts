@@ -3,7 +3,7 @@ import { link, mkdir, open, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { Mutex } from "@systole/sdk";
-import { replaceFile } from "@systole/sdk/node";
+import { isAlive, processAt, replaceFile } from "@systole/sdk/node";
 import {
   type LeaseClock,
   type LeaseStore,
@@ -82,26 +82,26 @@ async function readText(path: string): Promise<string | undefined> {
 }
 
 /**
- * Creates the lock file, which contains the id of this process. The file is written under another name first, so that no process can see it empty.
+ * Creates the lock file, which names this process. The file is written under another name first, so that no process can see it empty.
  * The lock of a dead process is replaced.
  */
 async function lock(directory: string): Promise<void> {
   const path = join(directory, LOCK);
-  const own = `${path}.${process.pid}`;
+  const [own, name] = [`${path}.${process.pid}`, await ownName()];
   await rm(own, { force: true });
   const file = await open(own, "wx", 0o600);
-  await file.writeFile(String(process.pid));
+  await file.writeFile(name);
   await file.close();
   try {
     for (let attempts = 0; attempts < 2; attempts += 1) {
       try {
         await link(own, path);
-        return await confirmLock(path, directory);
+        return await confirmLock(path, name, directory);
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
       }
-      const pid = Number(await readText(path));
-      if (pid !== process.pid && isAlive(pid))
+      const pid = await livingHolder((await readText(path)) ?? "");
+      if (pid !== undefined && pid !== process.pid)
         throw new Error(`${directory} is in use by process ${pid}: a witness needs a directory of its own`);
       await rm(path, { force: true });
     }
@@ -112,13 +112,32 @@ async function lock(directory: string): Promise<void> {
 }
 
 /** Two processes that start at the same time may both replace the lock of a dead process. The one that was later keeps it. */
-async function confirmLock(path: string, directory: string): Promise<void> {
+async function confirmLock(path: string, name: string, directory: string): Promise<void> {
   await setTimeout(CONFIRM_MS);
-  if (Number(await readText(path)) !== process.pid)
+  if ((await readText(path)) !== name)
     throw new Error(`${directory} is in use: another witness has just been started`);
 }
 
-function isAlive(pid: number): boolean {
+/** `PID START BOOT`, as far as /proc shows them. A lock outlasts a power cut, after which any process may have that id. */
+async function ownName(): Promise<string> {
+  const startedAt = processAt(process.pid, () => true)?.startedAt;
+  return [process.pid, ...(startedAt === undefined ? [] : [startedAt, await bootId()])].join(" ").trim();
+}
+
+/** The id of the process that a lock names, if it still runs. */
+async function livingHolder(name: string): Promise<number | undefined> {
+  const [id, startedAt, boot] = name.split(" ");
+  const pid = Number(id);
+  if (boot !== undefined && ![boot, ""].includes(await bootId())) return undefined;
+  return (startedAt === undefined ? exists(pid) : isAlive({ pid, startedAt })) ? pid : undefined;
+}
+
+/** Empty where it is hidden, as in the unit of the witness. */
+async function bootId(): Promise<string> {
+  return (await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(() => "")).trim();
+}
+
+function exists(pid: number): boolean {
   if (!Number.isInteger(pid) || pid < 1) return false;
   try {
     process.kill(pid, 0);
