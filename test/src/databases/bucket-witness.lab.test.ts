@@ -1,10 +1,11 @@
 // PostgreSQL on two machines whose third vote is a bucket.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { parseDocument } from "yaml";
 import { resultOf } from "../lab-kit/cluster-commands.js";
 import { cutsBetween } from "../lab-kit/faults.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { ENDPOINT, KEYS, startBucket } from "../lab-kit/lab-bucket.js";
-import { TWO } from "../lab-kit/machine-files.js";
+import { TWO, YAML_FILE } from "../lab-kit/machine-files.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
 import type { Machine } from "./database.js";
 import { NativeLab } from "./native-lab.js";
@@ -68,6 +69,29 @@ describeInLab("PostgreSQL on two machines and a bucket", () => {
       );
       expect((await Promise.all(writable)).toSorted()).toEqual(["f", "t"]);
       await native.lab.inject({ kind: "mend" });
+    },
+    LONG_MS,
+  );
+
+  it(
+    "lets the witness be removed, although no failover is safe without it",
+    async () => {
+      const primary = await untilSafe();
+      const settings = parseDocument(primary.read(YAML_FILE));
+      settings.set("plugins", [
+        { use: "agent-postgresql" },
+        { use: "quorum-majority", with: { tieBreaker: "lowest", twoNodes: "serve" } },
+      ]);
+      primary.write([{ path: YAML_FILE, text: String(settings) }]);
+      await native.lab.systole(primary.name, "apply");
+      await native.until(
+        "a healthy cluster",
+        async () => (await native.lab.run(primary.name, "status", "--check")).code === 0,
+      );
+      expect(await native.view(primary.name)).toMatchObject({
+        primary: primary.name,
+        hasAutomaticFailover: false,
+      });
     },
     LONG_MS,
   );

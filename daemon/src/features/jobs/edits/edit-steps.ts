@@ -114,21 +114,24 @@ async function make(worker: Worker, order: EditOrder, question: EditQuestion): P
     let replication: StatusDocument["replication"];
     await worker.retry(async () => void ({ replication } = await worker.status()), START_MS);
     await change(worker, order, node, question);
-    if (!order.force && question.isOnTrial === true) await awaitQuorum(worker, node, question.edit);
+    const isOfQuorum = changesQuorum(question.edit);
+    if (!order.force && question.isOnTrial === true && isOfQuorum)
+      await awaitQuorum(worker, node, question.edit);
+    // The voters follow a new quorum only when all nodes have it. Until then a node may be unable to ask a witness whose vote a failover needs.
+    if (isOfQuorum) replication = replication?.map((one) => ({ ...one, isFailoverSafe: false }));
     if (!order.force) await awaitCopies(worker, order, replication);
     await worker.publish({ line: `${node} uses the new settings` });
   }
 }
 
+function changesQuorum(edit: NamedEdit): boolean {
+  return (edit.name === "settings" ? edit.changes : []).some(
+    (one) => one.path[0] === "quorum" || pluginChanges(one).some(({ use }) => use.includes("quorum")),
+  );
+}
+
 /** While all nodes are heard no quorum is asked, so one that does not work would show only at the next failure. A new witness needs one lease. */
 async function awaitQuorum(worker: Worker, node: string, edit: NamedEdit): Promise<void> {
-  const changes = edit.name === "settings" ? edit.changes : [];
-  if (
-    !changes.some(
-      (one) => one.path[0] === "quorum" || pluginChanges(one).some(({ use }) => use.includes("quorum")),
-    )
-  )
-    return;
   await worker.retry(async () => {
     const problem = (await ask(worker, node, { ask: "state", edit, checksQuorum: true }, START_MS))
       ?.quorumProblem;
