@@ -10,9 +10,9 @@ const programWith = (afterStart: string): string => `
   import { adaptV8ToLoad, noteEvent, noteResources, prepareV8, resetV8 } from "${BUILT}";
   let endInterval;
   globalThis.setInterval = (callback) => ((endInterval = callback), { unref() {} });
-  function heapAfterWork() {
-    const kept = [];
-    for (let index = 0; index < 1e6; index += 1) kept[index % 1e5] = { index };
+  const kept = [];
+  function heapAfterWork(objects = 1e6) {
+    for (let index = 0; index < objects; index += 1) kept[index % 1e5] = { index };
     endInterval();
     return v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space").space_size;
   }
@@ -40,6 +40,13 @@ it("lets the heap grow only when the daemon is busy after its start, and ends wi
   const heaps = await heapsWith(`noteEvent("group.claimed")`);
   expect(heaps[1]).toBe(heaps[0]);
   expect(heaps[2]).toBeGreaterThan(heaps[1] ?? 0);
+});
+
+it("keeps the heap of a daemon with few resources small, however long it is busy", async () => {
+  const heaps = await heapsWith(
+    "for (let round = 0; round < 200; round += 1) heaps.push(heapAfterWork(1e5))",
+  );
+  expect(Math.max(...heaps)).toBeLessThanOrEqual(2 * 8 * 2 ** 20);
 });
 
 it("keeps the heap of a daemon with many resources small at rest, and lets it grow before a takeover", async () => {

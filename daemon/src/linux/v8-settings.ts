@@ -8,7 +8,10 @@ const OLD_AS_USUAL = "--heap-growing-percent=0 --no-optimize-for-size --max-semi
 /** The heap for new objects stays small, and the optimising compiler does not run. Together they would take 10 MB. */
 const IDLE = `--semi-space-growth-factor=1 --max-optimized-bytecode-size=0 ${OLD_AS_USUAL}`;
 /** With a small heap, a daemon that starts 250 groups spends a third of its time collecting garbage. */
-const BUSY = `--semi-space-growth-factor=8 --max-optimized-bytecode-size=61440 ${OLD_AS_USUAL}`;
+const BUSY = `--max-optimized-bytecode-size=61440 ${OLD_AS_USUAL}`;
+const GROWTH_OF_MANY = 8;
+/** With few resources, each half of the heap for new objects grows only to this size. V8's own limit is 32 MB, and can be set only before its start. */
+const YOUNG_BYTES_OF_FEW = 8 * 1024 * 1024;
 /**
  * With many resources the code stays optimised for the next takeover. Their monitors leave old objects, which are collected when that heap has grown
  * by a quarter, instead of to four times its size.
@@ -66,10 +69,18 @@ export function adaptV8ToLoad(resources: number): void {
 }
 
 function flagsAfter(calmIntervals: number): string {
-  if (calmIntervals === 0) return BUSY;
+  if (calmIntervals === 0)
+    return `--semi-space-growth-factor=${hasMany ? GROWTH_OF_MANY : growthOfFew()} ${BUSY}`;
   if (!hasMany) return IDLE;
   // Not all the time, because V8 would then interrupt a takeover for a whole collection instead of growing the heap.
   return `${MANY_AT_REST} --${calmIntervals > SHRINKING_INTERVALS ? "no-" : ""}optimize-for-size`;
+}
+
+function growthOfFew(): number {
+  const spaces = process.getBuiltinModule("node:v8").getHeapSpaceStatistics();
+  const young = spaces.find(({ space_name: name }) => name === "new_space");
+  const bytes = young === undefined ? Infinity : young.space_used_size + young.space_available_size;
+  return Math.max(1, Math.floor(YOUNG_BYTES_OF_FEW / bytes));
 }
 
 /** Call this after each change of the configuration. */
