@@ -117,7 +117,7 @@ describe.runIf(labAbility().kind === "root" || process.env.CI === "true")("verif
   it("takes a result to another clone, on a machine that has yet to install its packages", () => {
     const outside = mkdtempSync(join(tmpdir(), "systole-verify-"));
     onTestFinished(() => rmSync(outside, { recursive: true }));
-    const [clone, packages, runs] = ["clone", "packages", "runs"].map((name) => join(outside, name));
+    const [clone, packages, runs] = [`${outside}/clone`, `${outside}/packages`, `${outside}/runs`];
     writeFileSync(join(outside, "dpkg-query"), `#!/bin/sh\ncat ${packages}\n`, { mode: 0o755 });
     const env = { PATH: `${outside}:${process.env.PATH}` };
     write(
