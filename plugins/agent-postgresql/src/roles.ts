@@ -2,6 +2,7 @@
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { defineEvent, eventReporter } from "@systole/sdk";
 import { pinned } from "./contract.js";
 import { runAsServer } from "./environment.js";
 import type { Installation } from "./installation.js";
@@ -30,19 +31,24 @@ const FREE_RESERVE = `select pg_terminate_backend(pid)
   from (select * from ${CLIENTS} order by backend_start offset greatest(${UNRESERVED}, current_setting('max_connections')::int - 2)) as latest
   where usename = '${REPLICATION_ROLE}' and application_name <> '${TOOL_NAME}'`;
 
+/** As the role that initdb has made, the session keeps its rights if its own role loses them or is dropped. */
+const ACT_AS_FIRST_ROLE = `select set_config('role', rolname, false) from pg_roles where oid = 10 and rolsuper and rolname <> current_setting('role')`;
+const INTACT_ROLES = `select from pg_authid where rolcanlogin and (rolname = '${AGENT_ROLE}' and rolsuper
+  or rolname = '${REPLICATION_ROLE}' and rolreplication and rolconnlimit < 0 and coalesce(rolvaliduntil, 'infinity') = 'infinity' and rolpassword = $1)`;
+
+const EVENTS = {
+  "postgresql.roles-restored": defineEvent(
+    "warn",
+    {},
+    `has given the roles ${AGENT_ROLE} and ${REPLICATION_ROLE} the rights and the password that a failover needs`,
+    { advice: "leave these two out of scripts that change roles" },
+  ),
+};
+
 /** Without a server, because the operator's pg_hba.conf may admit no account that the agent has. */
 export async function createRoles(here: Installation, signal: AbortSignal): Promise<void> {
   const { config, data, programs } = here.paths;
-  const statements = [
-    ...[AGENT_ROLE, REPLICATION_ROLE].map(
-      (role) => `do $$ begin if to_regrole('${role}') is null then create role ${role}; end if; end $$`,
-    ),
-    `alter role ${AGENT_ROLE} login superuser`,
-    `alter role ${REPLICATION_ROLE} login replication password '${await verifierOf(here)}'`,
-    `grant pg_checkpoint, pg_read_all_settings, pg_read_all_stats to ${REPLICATION_ROLE}`,
-    `grant connect on database postgres to ${REPLICATION_ROLE}`,
-    `grant execute on function pg_switch_wal(), ${FOR_REWIND.join(", ")} to ${REPLICATION_ROLE}`,
-  ];
+  const statements = definitionsOf(await verifierOf(here));
   const settings = {
     config_file: serverFile(here.paths),
     data_directory: data,
@@ -65,13 +71,28 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
   );
 }
 
-export async function setPassword(here: Installation, ask: Ask): Promise<void> {
-  const verifier = await verifierOf(here);
-  const same = await ask("select from pg_authid where rolname = $1 and rolpassword = $2", [
-    REPLICATION_ROLE,
-    verifier,
-  ]);
-  if (same.length === 0) await ask(`alter role ${REPLICATION_ROLE} password $1`, [verifier]);
+/**
+ * Undoes changes of the roles that would lock the agent or the standbys out. Only a primary can, over the connection that it has kept: once all
+ * copies are standbys, none can be asked, and so none is promoted.
+ */
+export async function keepRoles(here: Installation, ask: Ask, verifier: string): Promise<void> {
+  await ask(ACT_AS_FIRST_ROLE);
+  if ((await ask(INTACT_ROLES, [verifier])).length === 2) return;
+  await ask(definitionsOf(verifier).join(";"));
+  eventReporter(EVENTS, here.host.log)("postgresql.roles-restored", {});
+}
+
+function definitionsOf(verifier: string): readonly string[] {
+  return [
+    ...[AGENT_ROLE, REPLICATION_ROLE].map(
+      (role) => `do $$ begin if to_regrole('${role}') is null then create role ${role}; end if; end $$`,
+    ),
+    `alter role ${AGENT_ROLE} login superuser`,
+    `alter role ${REPLICATION_ROLE} login replication connection limit -1 valid until 'infinity' password '${verifier}'`,
+    `grant pg_checkpoint, pg_read_all_settings, pg_read_all_stats to ${REPLICATION_ROLE}`,
+    `grant connect on database postgres to ${REPLICATION_ROLE}`,
+    `grant execute on function pg_switch_wal(), ${FOR_REWIND.join(", ")} to ${REPLICATION_ROLE}`,
+  ];
 }
 
 /** pg_rewind needs an ordinary connection. While clients have taken nearly all, only a superuser is sure to get one. */
@@ -85,7 +106,7 @@ export async function admitRewind(ask: Ask, isStandbyAway: boolean): Promise<voi
 }
 
 /** The password as PostgreSQL stores it (RFC 5803), so that no log can show it. The same password gives the same text. */
-async function verifierOf({ account, paths }: Installation): Promise<string> {
+export async function verifierOf({ account, paths }: Installation): Promise<string> {
   const password = await account.secret(paths.passwordFile);
   const hmac = (key: string | Buffer, text: string): Buffer =>
     createHmac("sha256", key).update(text).digest();

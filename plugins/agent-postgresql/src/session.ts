@@ -10,6 +10,8 @@ import { AGENT_ROLE } from "./settings.js";
 
 /** too_many_connections */
 const FULL = "53300";
+/** insufficient_privilege */
+const DENIED = "42501";
 
 type Value = string | number | readonly string[];
 
@@ -74,7 +76,12 @@ export class Session {
         // Those for replication are counted apart.
         return this.connect(postmaster, { options, replication: "database" });
       });
-      return (await client.query(filled(text, values))).rows as Row[];
+      const { rows } = await client.query(filled(text, values)).catch((error: unknown) => {
+        // Its role may have been dropped and made anew, and then only a new connection has its rights.
+        if (error instanceof DatabaseError && error.code === DENIED) client.connection.stream.destroy();
+        throw error;
+      });
+      return rows as Row[];
     };
     if (this.open !== undefined && this.open.pid !== postmaster.pid) this.close();
     const asked = this.pending.then(ask);

@@ -9,10 +9,10 @@ import { keepId } from "./identity.js";
 import { higherLimits, isLimit, overriddenLimits } from "./limits.js";
 import { loadCopies, type Postmaster } from "./postmaster.js";
 import { ProfileWriter } from "./profile.js";
-import { admitRewind, setPassword } from "./roles.js";
+import { admitRewind, keepRoles, verifierOf } from "./roles.js";
 import type { Server } from "./server.js";
 import type { Ask } from "./session.js";
-import { REPLICATION_ROLE } from "./settings.js";
+import { preparePassword, REPLICATION_ROLE } from "./settings.js";
 import { advanceSlot, advanceToStandbys, ARCHIVE_SLOT, keepSlots, slotOf } from "./slots.js";
 import { Stall } from "./stall.js";
 
@@ -32,7 +32,7 @@ export class Upkeep {
   profile: ProfileWriter | undefined;
   private comparison: Comparison | undefined;
   private receiver: number | null = null;
-  private passwordSetIn: number | undefined;
+  private password: { readonly text: string; readonly verifier: string } | undefined;
 
   constructor(
     private readonly server: Server,
@@ -64,26 +64,42 @@ export class Upkeep {
     // The server keeps its rules while the operator's file cannot be read, and `test` reports that.
     await loadCopies(server.here, postmaster).catch(ifRefused);
     if (!postmaster.isOpen) return this.stall.watchClosed(server.source);
+    await this.keepAccess(signal);
     await keepId(server.here).catch(ifRefused);
     await this.noteSettings(postmaster, signal);
-    if (server.observer.last?.isStandby === false) await this.ofPrimary(postmaster, others, signal);
+    if (server.observer.last?.isStandby === false) await this.ofPrimary(others, signal);
     else await this.ofStandby(notice, signal);
     if ((await ask(LACKS_LINES)).length > 0)
       await restoreAccess(server.here, signal).then(() => server.reload(signal));
   }
 
-  /** See `ProfileWriter.handOver`. A primary may be stopped before its first upkeep. */
+  /** See `ProfileWriter.handOver`. A primary may be stopped before its first upkeep, or just after a change of its roles. */
   async handOver(signal: AbortSignal): Promise<void> {
     const { here, observer } = this.server;
     const begin = async (): Promise<void> => {
-      if ((await haveChanged(here)) && (await this.server.running()).isOwn) await this.asPrimary(signal);
+      if (!(await this.server.running()).isOwn) return;
+      await this.keepAccess(signal).catch(() => undefined);
+      if (this.profile === undefined && (await haveChanged(here))) await this.asPrimary(signal);
     };
-    if (this.profile === undefined && observer.last?.isStandby === false)
+    if (observer.last?.isStandby === false)
       await waitFor(
         begin().catch(() => undefined),
         { signal, limitMs: BEGIN_MS },
       );
     await this.profile?.handOver(signal);
+  }
+
+  /** Every copy follows the file of the password, and the primary keeps the roles. While that file cannot be read, its last password counts. */
+  private async keepAccess(signal: AbortSignal): Promise<void> {
+    const { server } = this;
+    const { here } = server;
+    const text = await here.account.secret(here.paths.passwordFile).catch(() => undefined);
+    if (text !== undefined && text !== this.password?.text) {
+      await preparePassword(here);
+      this.password = { text, verifier: await verifierOf(here) };
+    }
+    if (this.password !== undefined && server.observer.last?.isStandby === false)
+      await keepRoles(here, server.asker(signal), this.password.verifier);
   }
 
   /** From then on it gives notice to the standbys, which includes the state of the archive. */
@@ -98,11 +114,7 @@ export class Upkeep {
     return profile;
   }
 
-  private async ofPrimary(
-    { pid }: Postmaster,
-    others: readonly string[],
-    signal: AbortSignal,
-  ): Promise<void> {
+  private async ofPrimary(others: readonly string[], signal: AbortSignal): Promise<void> {
     const { server } = this;
     const [{ here }, ask] = [server, server.asker(signal)];
     const { followers, hasFailoverSlots } = server.observer.last ?? {};
@@ -114,8 +126,6 @@ export class Upkeep {
     // The one that a promotion begins is spread over minutes, in which a former primary cannot be rewound.
     if (server.needsCheckpoint) void server.checkpoint(timeLimit(CHECKPOINT_MS)).catch(() => undefined);
     server.needsCheckpoint = false;
-    if (this.passwordSetIn !== pid) await setPassword(here, ask);
-    this.passwordSetIn = pid;
     await admitRewind(ask, Object.keys(followers ?? {}).length < others.length);
     // A standby can keep a slot only when that has passed such a record.
     if (hasFailoverSlots && here.host.clock.nowMs() - profile.changedAtMs < SYNCHRONIZE_MS)

@@ -350,6 +350,34 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
         expect(await sh(standby, `ls ${native.data}`)).not.toContain("systole.profile");
     });
 
+    it("undoes changes of its roles that would lock it out, and follows a new password", async () => {
+      const roles = `select string_agg(concat(rolname, rolcanlogin, rolsuper, rolreplication, rolconnlimit, rolvaliduntil, rolpassword), '' order by rolname)
+        from pg_authid where rolname ~ '^systole'`;
+      const primary = await healthy();
+      const intact = await native.sql(primary, roles);
+      for (const change of [
+        "alter role systole nologin",
+        "alter role systole nosuperuser",
+        "alter role systole_replication nologin noreplication",
+        "alter role systole_replication password 'other'",
+        "alter role systole_replication connection limit 0 valid until '2020-01-01'",
+        "drop role systole",
+      ]) {
+        await native.sql(primary, change);
+        await expect.poll(() => native.sql(primary, roles), { ...SOON, message: change }).toBe(intact);
+      }
+      await sh(primary, "openssl rand -hex 32 > /etc/ha.d/postgresql.password");
+      await native.lab.systole(primary.name, "apply");
+      await expect.poll(() => native.sql(primary, roles), SOON).not.toBe(intact);
+      await native.sql(primary, "select pg_terminate_backend(pid) from pg_stat_replication");
+      expect(await healthy()).toBe(primary);
+
+      // All servers start anew as standbys, before the next upkeep.
+      await native.sql(primary, "alter role systole nologin nosuperuser");
+      for (const word of ["disable", "enable"]) await native.lab.systole(primary.name, word, "db");
+      await healthy();
+    });
+
     it("gives up the log for a standby that is away, and stays where it is", async () => {
       const primary = await healthy();
       const [away] = others(primary);
