@@ -78,7 +78,7 @@ export async function createRoles(here: Installation, signal: AbortSignal): Prom
 export async function keepRoles(here: Installation, ask: Ask, verifier: string): Promise<void> {
   await ask(ACT_AS_FIRST_ROLE);
   if ((await ask(INTACT_ROLES, [verifier])).length === 2) return;
-  await ask(definitionsOf(verifier).join(";"));
+  for (const statement of definitionsOf(verifier)) await ask(statement);
   eventReporter(EVENTS, here.host.log)("postgresql.roles-restored", {});
 }
 

@@ -366,6 +366,7 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
         await native.sql(primary, change);
         await expect.poll(() => native.sql(primary, roles), { ...SOON, message: change }).toBe(intact);
       }
+      expect(primary.logTail(10)).toContain("postgresql.roles-restored");
       await sh(primary, "openssl rand -hex 32 > /etc/ha.d/postgresql.password");
       await native.lab.systole(primary.name, "apply");
       await expect.poll(() => native.sql(primary, roles), SOON).not.toBe(intact);
