@@ -17,7 +17,7 @@ export const web: Feature = {
   task: (context) =>
     context.model().web !== undefined ||
     context.machine.files.blocking.exists(join(context.directories.run, "web"))
-      ? import("./page-keeper.js").then(({ keeperOf }) => keeperOf(context))
+      ? import("./page-keeper.js").then(({ taskOf }) => taskOf(context))
       : undefined,
   giveBack: (machine, { haDir, runDir }) =>
     import("./page-unit.js").then(({ PageUnit }) =>

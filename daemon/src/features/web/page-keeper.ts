@@ -10,8 +10,9 @@ import { operatorSocketPath, readerSocketPath } from "../../node/control/run-dir
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { newAlert } from "../../node/problems/problems.js";
+import { recordedIn } from "../../node/reconfigure/recorded-text.js";
 import { operatorsOf, PageUnit, readNamedFile } from "./page-unit.js";
-import { deleteUnusedFiles } from "./secret-files.js";
+import { deleteUnusedFiles, isMadeFile } from "./secret-files.js";
 import { DEFAULT_PORT, type WebYaml } from "./settings.js";
 
 const EVERY_MS = 5000;
@@ -45,7 +46,14 @@ export const setupService: Service<PageSetupQuestion> = {
       : keeperOf(context).look(true),
 };
 
-export const keeperOf = oncePerDaemon((context) => new PageKeeper(context));
+const keeperOf = oncePerDaemon((context) => new PageKeeper(context));
+
+/** A question may have made the keeper before the page was enabled. */
+export function taskOf(context: DaemonContext): DaemonTask {
+  const keeper = keeperOf(context);
+  keeper.reconfigured();
+  return keeper;
+}
 
 class PageKeeper implements DaemonTask {
   private readonly stopping = new AbortController();
@@ -92,10 +100,16 @@ class PageKeeper implements DaemonTask {
   }
 
   private async settle(starts: boolean): Promise<PageState> {
-    const { directories, model } = this.context;
+    const { directories, handle, model } = this.context;
     const [before, { web }] = [this.web, model()];
     this.web = web;
-    if (web === undefined) return this.unit.remove().then(() => ({}));
+    if (web === undefined) {
+      // A node that returns gets the record and its files before it uses the change that enables the page.
+      const isComing =
+        before === undefined &&
+        Object.keys(recordedIn(handle.status()).digests?.files ?? {}).some(isMadeFile);
+      return isComing ? {} : this.unit.remove().then(() => ({}));
+    }
     // Only now, because the files of a change arrive before the change.
     if (!isSameData(before, web)) await deleteUnusedFiles(this.context.machine.files, directories.ha, web);
     const isChanged = await this.unit.writeWebYml(web);

@@ -1,12 +1,15 @@
 // The files that `systole web enable` puts beside the configuration. `apply` replaces no file on another node, so each content has a name of its own.
 import { randomBytes } from "node:crypto";
-import { join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import type { Files } from "@systole/core/files";
 import { filesNamedIn } from "../../node/config/named-files.js";
 import type { WebYaml } from "./settings.js";
 
 const FOLDER = "web";
 const MADE = /^[0-9a-f]{12}\.(?:crt|key|hash)$/;
+
+/** `path`: as systole.yaml has it. */
+export const isMadeFile = (path: string): boolean => dirname(path) === FOLDER && MADE.test(basename(path));
 
 /** Files that are written only when the change is about to be applied. */
 export class NewFiles {

@@ -22,3 +22,23 @@ it.each([
   [50_844, "an update has not reached the node that follows it"],
   [60_085, "a worker that is cut off undoes an edit that its successor has committed"],
 ])("seed %i: %s", async (seed) => expect((await Life.live(planOf(seed))).complaint).toBeUndefined());
+
+it("serves the page on a node that returns while it is enabled", async () => {
+  const fault = { kind: "power", step: 132, forMs: 8000 } as const;
+  const { complaint, cluster } = await Life.live({
+    seed: 54_271_511,
+    nodes: 3,
+    episodes: [{ orders: ["file/page"], fault }],
+  });
+  expect(complaint).toBeUndefined();
+  await cluster.until(() => cluster.alpha.process("systole-web") !== undefined);
+});
+
+it("gives a node the secret files that it has lost, when its daemon starts", async () => {
+  const { cluster } = await Life.live({ seed: 1, nodes: 3, episodes: [{ orders: ["file/page"] }] });
+  const key = `/etc/ha.d/${/web\/\w+\.key/.exec(cluster.bravo.read("/etc/ha.d/systole.yaml") ?? "")}`;
+  cluster.bravo.files.remove(key);
+  await cluster.bravo.must("restart-daemon");
+  await cluster.until(() => cluster.bravo.read(key) !== undefined);
+  expect(cluster.bravo.read(key)).toBe(cluster.alpha.read(key));
+});

@@ -50,6 +50,9 @@ function placeOf(path: string, context: DaemonContext): string | undefined {
   return isBelow(context.directories.ha) && !(keys !== undefined && isBelow(keys)) ? place : undefined;
 }
 
+const isMissing = (path: string, context: DaemonContext): boolean =>
+  !context.machine.files.blocking.exists(placeOf(path, context) ?? "/");
+
 const contentOf = (files: Files, place: string | undefined): Promise<string | undefined> =>
   files
     .read(place ?? "")
@@ -172,9 +175,7 @@ export async function fetchFiles(
 
 /** For a node that was away: gets the files that `text` names, and that it lacks, from the first peer that answers. */
 export async function fetchMissing(text: string, context: DaemonContext): Promise<void> {
-  const isMissing = (path: string): boolean =>
-    !context.machine.files.blocking.exists(placeOf(path, context) ?? "/");
-  const paths = secretFilesIn(text).filter(isMissing);
+  const paths = secretFilesIn(text).filter((path) => isMissing(path, context));
   const limit = timeLimit(context.machine.clock, PEER.withinMs);
   while (paths.length > 0 && context.model().nodes.length > 1 && !limit.aborted) {
     for (const from of livingPeers(context.handle.status()))
@@ -201,11 +202,12 @@ export function digestsToRecord(
   );
 }
 
-/** Gets the contents that the record has got since this node last matched it. Returns whether some peer had each. */
+/** Gets the contents that the record has got since this node last matched it, and the files that it has lost. Returns whether some peer had each. */
 export async function fetchRecorded(context: DaemonContext): Promise<boolean> {
   const { files = {} } = recordedIn(context.handle.status()).digests ?? {};
   const [matched, wanted] = [await readMatched(context), new Map<string, string>()];
-  for (const [path, digest] of Object.entries(files).filter(([one]) => matched?.files[one] !== files[one])) {
+  for (const [path, digest] of Object.entries(files)) {
+    if (matched?.files[path] === digest && !isMissing(path, context)) continue;
     const place = placeOf(path, context);
     const [own = "", former = ""] = [
       await contentOf(context.machine.files, place),
