@@ -82,8 +82,10 @@ describeInLab("PostgreSQL on two machines and a bucket", () => {
         { use: "agent-postgresql" },
         { use: "quorum-majority", with: { tieBreaker: "lowest", twoNodes: "serve" } },
       ]);
-      primary.write([{ path: YAML_FILE, text: String(settings) }]);
-      await native.lab.systole(primary.name, "apply");
+      // Its daemon is replaced first, and then cannot ask the witness, which still votes.
+      const standby = native.lab.nodes.find((one) => one !== primary) as Machine;
+      standby.write([{ path: YAML_FILE, text: String(settings) }]);
+      await native.lab.systole(standby.name, "apply");
       await native.until(
         "a healthy cluster",
         async () => (await native.lab.run(primary.name, "status", "--check")).code === 0,
