@@ -2,7 +2,7 @@
 // creates, starts and stops the providers.
 
 /** Version of this SDK, which is that of the release that has it. The host checks it before it runs any code of a plugin. */
-export const SDK_VERSION: string = "1.2.0";
+export const SDK_VERSION: string = "1.3.0";
 
 /**
  * Identifies a port at run time, where its interface does not exist. It has the same name as the interface. `id` is a `Symbol.for` key, so tokens of

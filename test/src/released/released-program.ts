@@ -23,6 +23,7 @@ const COMMITS = {
   /** It also calls itself 1.0.0. */
   ae89503: "ae89503d8d7a138c0429b0f07d8a463f255edfa9",
   "1.1.0": "83fadaa2f543a557f70c68f8c50a69e8dcd13d2c",
+  "1.2.0": "cf0ec13d63084e506d4e01a9720c605f51948b32",
 } as const;
 export type Release = keyof typeof COMMITS;
 export const RELEASES = Object.keys(COMMITS) as readonly Release[];

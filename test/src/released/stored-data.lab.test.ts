@@ -58,8 +58,8 @@ async function open(cluster: string): Promise<readonly LabNode[]> {
   lab = await Lab.withFiles({
     nodes: Object.fromEntries(names.map((name) => [name, `10.10.180.${HOSTS[name]}`])),
   });
-  // With its old times, a state counts as restored from a backup. That of the last release is to count as upgraded.
-  const preserveTimestamps = !cluster.startsWith(`${RELEASES.at(-1)}/`);
+  // With its old times, a state counts as restored from a backup. One with consensus is to count as upgraded.
+  const preserveTimestamps = !/^1\.[12]\.0\//.test(cluster);
   for (const node of lab.nodes) {
     const from = join(data, cluster, node.name);
     node.remove("/etc/ha.d");
@@ -150,6 +150,8 @@ describeInLab("data of the releases", () => {
     "ae89503/three-nodes",
     "1.1.0/two-nodes",
     "1.1.0/three-nodes",
+    "1.2.0/two-nodes",
+    "1.2.0/three-nodes",
   ])(
     "of %s is read and carried on",
     async (cluster) => {

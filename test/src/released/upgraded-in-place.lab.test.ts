@@ -10,7 +10,7 @@ import { programAt, releasedLauncher } from "./released-program.js";
 const ADDED = "10.10.180.219";
 
 describeInLab("a daemon whose package was upgraded", () => {
-  it.each(["1.0.0", "ae89503", "1.1.0"] as const)(
+  it.each(["1.0.0", "ae89503", "1.1.0", "1.2.0"] as const)(
     "of %s takes a new group",
     { timeout: 1_000_000 },
     async (release) => {

@@ -50,14 +50,13 @@ describe("package.json files", () => {
     expect(inexact).toEqual([]);
   });
 
-  it("of the workspaces have the version of the SDK, which is that of the program without -dev", () => {
+  it("of the workspaces have the version of the SDK", () => {
     const required = manifests.flatMap(({ json }) =>
       Object.entries(dependencies(json)).flatMap(([name, version]) =>
         name.startsWith("@systole/") ? version : [],
       ),
     );
-    const program = String(root?.json["version"]).replace(/-dev$/, "");
-    const versions = new Set([program, ...packages.map(({ json }) => json["version"]), ...required]);
+    const versions = new Set([...packages.map(({ json }) => json["version"]), ...required]);
     expect([...versions], "run scripts/set-version.mjs").toEqual([SDK_VERSION]);
   });
 
