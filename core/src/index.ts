@@ -23,7 +23,7 @@ export {
   type SavedNodes,
 } from "./engine/index.js";
 export { SECRET_WORDS, secretsIn } from "./ports/masking.js";
-export type { OperationView } from "./runtime/agent-operations.js";
+export { HANDOVER_WAIT_MS, type OperationView } from "./runtime/agent-operations.js";
 export { blueprintOf, type Blueprint, type EngineLife } from "./runtime/blueprint.js";
 export {
   EARLIER_SDK_VERSION,

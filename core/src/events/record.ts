@@ -64,7 +64,6 @@ export const FILE_EVENTS = {
     { ...GROUP, version: "number" },
     "puts version {version} of the files of {group} back",
   ),
-  "sync.fell-back": event("warn", { ...GROUP, ...REASON }, "goes back to earlier files of {group}: {reason}"),
   "sync.failed": event("warn", { ...GROUP, ...REASON }, "cannot copy the files of {group}: {reason}"),
   "sync.recovered": event("info", GROUP, "copies the files of {group} again"),
   "sync.edits-replaced": event(

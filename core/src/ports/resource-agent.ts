@@ -225,8 +225,13 @@ export interface FilesCapability {
    */
   test?(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined>;
   /**
+   * Where its files, as they are on disk, tell the service to listen, such as `443`, `127.0.0.1:8080` or `unix:/run/shop.sock`. A change after which it
+   * would listen nowhere, or only on this node, is not copied. Undefined or absent: that is not known.
+   */
+  listensOn?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[] | undefined>;
+  /**
    * For a service whose `test` cannot judge its configuration: when it last loaded that and went on running, in milliseconds since 1970; 0 if it does
-   * not run. Later changes of the configuration in `needs` have not served yet. Absent: `isOutdated` decides.
+   * not run. Absent: `isOutdated` decides.
    */
   loadedAtMs?(resource: ResourceSpec, signal: AbortSignal): Promise<number>;
   /** Whether the service runs here and has not loaded its files as they are on disk, as after a reload that has failed. For `systole doctor`. */

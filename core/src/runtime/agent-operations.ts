@@ -13,6 +13,7 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   errorText,
+  waitFor,
 } from "../ports/index.js";
 import { FewAtOnce, InSlices } from "./admission.js";
 import { agentText } from "./agent-text.js";
@@ -41,17 +42,18 @@ export interface Performed {
   readonly resource: string;
   readonly action: AgentAction;
   readonly withinMs: number;
-  /** Since its request. */
-  readonly tookMs: number;
-  readonly signal: AbortSignal;
-  /** Asks the agent once more, within the same operation. */
-  readonly repeat: (action: "start" | "stop") => Promise<OperationResult>;
   /** Brings the next check of the resource forward. */
   readonly checkNow: () => void;
 }
 
 /** Returns the result that the engine gets. Never rejects. */
 export type Review = (result: OperationResult, operation: Performed) => Promise<OperationResult>;
+
+/** Resolves when this node may prepare the resource for a planned move. The old node serves meanwhile. Never rejects. */
+export type BeforeHandover = (resource: string) => Promise<unknown>;
+
+/** @limit Files: Time for which a planned move waits for a copy of changed files. It goes on, and the copy follows. */
+export const HANDOVER_WAIT_MS = 20_000;
 
 export interface OperationsInit {
   readonly clock: Clock;
@@ -69,6 +71,7 @@ export interface OperationsInit {
   readonly processes?: Pick<Processes, "watch">;
   readonly processEnded?: (resource: string) => void;
   readonly review?: Review | undefined;
+  readonly beforeHandover?: BeforeHandover | undefined;
 }
 
 /** A requested operation that has not ended yet. */
@@ -227,7 +230,16 @@ export class Operations {
         ...(notification && { notification }),
       };
       if (action === "stop" && this.services.isStillUsed(spec, order)) return { ok: true, state: "stopped" };
-      if (order.handover === true) return this.handOver(target, order, options, signal);
+      if (order.handover === true) {
+        const { beforeHandover, clock } = this.init;
+        if (beforeHandover !== undefined && standby !== true && !this.services.serves(spec)) {
+          const beganMs = clock.nowMs();
+          limitTo(operation.timeoutMs + HANDOVER_WAIT_MS);
+          await waitFor(beforeHandover(resource), { clock, signal, limitMs: HANDOVER_WAIT_MS });
+          limitTo(operation.timeoutMs + clock.nowMs() - beganMs);
+        }
+        return this.handOver(target, order, options, signal);
+      }
       if (action === "stop") this.unwatch(spec.name);
       let result = await performed(target, order, options, signal);
       if (this.init.review !== undefined && !isAddress(target))
@@ -235,9 +247,6 @@ export class Operations {
           resource,
           action,
           withinMs: operation.timeoutMs,
-          tookMs: this.init.clock.nowMs() - operation.sinceMs,
-          signal,
-          repeat: (next) => performed(target, { ...order, action: next }, options, signal),
           checkNow: () => this.init.processEnded?.(resource),
         });
       if (result.ok && result.state === "running") this.watch(spec.name, result.pid);

@@ -362,6 +362,7 @@ class RunningCluster implements Cluster {
       done: (event) => this.record(event),
       processes: host.processes,
       review: host.review,
+      beforeHandover: host.beforeHandover,
       processEnded: (resource) => this.driver.input({ kind: "process.ended", resource }),
     });
   }

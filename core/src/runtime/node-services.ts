@@ -32,7 +32,7 @@ import type { NotifierQueue } from "./notifications.js";
 import type { ReportedProblems } from "./reported-problems.js";
 import type { RequestProblem } from "./request-monitors.js";
 import type { Succession } from "./succession.js";
-import type { Review } from "./agent-operations.js";
+import type { BeforeHandover, Review } from "./agent-operations.js";
 
 /** The services of a host. */
 export interface ClusterHost {
@@ -62,6 +62,7 @@ export interface ClusterHost {
   readonly requestProblem?: RequestProblem;
   /** For a host that knows more of a service than its agent does. */
   readonly review?: Review;
+  readonly beforeHandover?: BeforeHandover;
 }
 
 /** Measures the machine on which this node runs. Must not throw or wait. */

@@ -79,7 +79,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
   const watcher = new JournalWatcher(options.machine, options.journal, clock, model.self);
   const found = new FoundCopies();
   if (isFirst && new NewcomerFile(machine.files, stateDirectory).awaitsPeers()) found.expect(model);
-  const reviews = new Set([found.review]);
+  const hooks: Hooks = { reviews: new Set([found.review]), beforeHandovers: new Set() };
   try {
     const cluster = await startCluster(
       named,
@@ -87,7 +87,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       clock,
       companions,
       // A daemon that is stopped while it starts must still stop the groups of its predecessor.
-      { ...options, succession, reviews, ...(!isFirst && { signal: new AbortController().signal }) },
+      { ...options, succession, ...hooks, ...(!isFirst && { signal: new AbortController().signal }) },
       watcher,
     );
     companions.attach(cluster);
@@ -113,7 +113,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       succession?.configured(next);
       current = next;
     };
-    const parts = { status, reconfigure, reviews };
+    const parts = { status, reconfigure, ...hooks };
     const handle = handleOf(machine, cluster, companions, watcher, checks, parts);
     return withPlugins({ ...handle, composed: cluster.composed }, loaded, options.guard);
   } catch (error) {
@@ -123,6 +123,8 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
   }
 }
 
+type Hooks = Pick<ClusterHandle, "reviews" | "beforeHandovers">;
+
 const AWAITS_PEERS =
   "this node is joining, or was removed from its cluster, so it serves nothing until it has heard all its peers; to let it start without them, delete";
 
@@ -131,8 +133,7 @@ async function startCluster(
   plugins: readonly Plugin[],
   clock: Clock,
   companions: Companions,
-  options: ComposeOptions &
-    Pick<ClusterHandle, "reviews"> & { readonly succession: SuccessionFile | undefined },
+  options: ComposeOptions & Hooks & { readonly succession: SuccessionFile | undefined },
   watcher: JournalWatcher,
 ): Promise<Cluster> {
   const newcomer = new NewcomerFile(options.machine.files, options.stateDirectory);
@@ -168,6 +169,7 @@ async function startCluster(
     self: options.host.self,
     requestProblem: options.machine.sockets.requestProblem,
     review: inTurn(options.reviews, options.log),
+    beforeHandover: (resource) => Promise.all([...options.beforeHandovers].map((step) => step(resource))),
     onLateMedium: (plugin, problem) =>
       problem === undefined ? options.guard?.recovered(plugin) : options.guard?.report(plugin, problem),
     selfReset: { stopFeeding: (reason) => companions.watchdog.stopFeeding(reason) },
@@ -228,7 +230,7 @@ function handleOf(
   companions: Companions,
   watcher: JournalWatcher,
   checks: AskedChecks,
-  { status, reconfigure, reviews }: Pick<ClusterHandle, "status" | "reconfigure" | "reviews">,
+  { status, reconfigure, ...hooks }: Hooks & Pick<ClusterHandle, "status" | "reconfigure">,
 ): ClusterHandle {
   let leaving: Promise<unknown> | undefined;
   const done = endOf(cluster, companions);
@@ -240,7 +242,7 @@ function handleOf(
     status: () => withAlerts(status(), problemSources),
     problemSources,
     beforeMoves,
-    reviews,
+    ...hooks,
     setObstacles: (reasons) => cluster.setObstacles(reasons),
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look(options?.anew)),
     request: async (request) => {

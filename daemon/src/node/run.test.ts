@@ -43,6 +43,7 @@ beforeEach(() => {
     status: sampleStatus,
     look: async () => undefined,
     problemSources: new Set(),
+    beforeHandovers: new Set(),
     reviews: new Set(),
     beforeMoves: new Set(),
     spans: stub<ClusterHandle["spans"]>({ restore: () => undefined, end: () => undefined }),

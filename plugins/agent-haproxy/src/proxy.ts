@@ -85,6 +85,7 @@ export async function proxyOf(
     notePath: `${pidFile}.systole.state`,
     directories: [pidFile, ...statsSockets({ lines })].map((path) => dirname(path)),
     lines,
+    listensOn: lines.flatMap(([keyword, addresses = ""]) => (keyword === "bind" ? addresses.split(",") : [])),
     files: [...new Set([...sources, ...(await filesAt(namedPaths(lines), /^[^.]/))])],
     reloadsOnChange: given["reload"] === "on-change",
     hasHealthChecks: lines.some((words) => words.includes("check")),

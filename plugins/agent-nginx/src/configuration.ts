@@ -22,6 +22,8 @@ export interface NginxConfiguration {
   readonly pidFile: string;
   /** TCP and unix sockets, each once. */
   readonly listens: readonly Listen[];
+  /** The address of each `listen`, as it is written, also of UDP. */
+  readonly addresses: readonly string[];
   /** False if the configuration contains `daemon off`. */
   readonly daemon: boolean;
   /** False if the configuration contains `master_process off`. */
@@ -75,10 +77,12 @@ export async function readConfiguration(
   };
   const directives = await withIncludes(parseDirectives(text), reading);
   const pidFile = resolve(build.prefix, lastArgument(directives, "pid") ?? build.pidFile);
+  const listens = directives.flatMap(listensOf);
   return {
     file,
     pidFile,
-    listens: distinct(directives.flatMap((directive) => listensOf(directive))),
+    listens: distinct(listens.flatMap(parseListen)),
+    addresses: [...new Set(listens.map(([address = ""]) => address))],
     daemon: lastArgument(directives, "daemon") !== "off",
     masterProcess: lastArgument(directives, "master_process") !== "off",
     isRead: true,
@@ -93,6 +97,7 @@ export function unreadConfiguration(file: string, build: NginxBuild): NginxConfi
     file,
     pidFile: resolve(build.prefix, build.pidFile),
     listens: [],
+    addresses: [],
     daemon: true,
     masterProcess: true,
     isRead: false,
@@ -140,16 +145,16 @@ async function contentOf(file: string, reading: Reading): Promise<string> {
   return text;
 }
 
-function listensOf({ name, block = [] }: Directive): readonly Listen[] {
+/** The arguments of each `listen` in a block. */
+function listensOf({ name, block = [] }: Directive): readonly (readonly string[])[] {
   if (!CONTEXTS.has(name) || name === "server") return [];
   return block
     .filter((inner) => inner.name === "server" && inner.block !== undefined)
     .flatMap((server) => {
       const directives = (server.block ?? []).filter((inner) => inner.name === "listen");
       // Without a `listen` a web server listens on port 80, or on 8000 when nginx does not run as root.
-      if (directives.length === 0 && name === "http")
-        return parseListen([process.getuid?.() === 0 ? "80" : "8000"]);
-      return directives.flatMap((listen) => parseListen(listen.args));
+      if (directives.length === 0 && name === "http") return [[process.getuid?.() === 0 ? "80" : "8000"]];
+      return directives.map(({ args }) => args);
     });
 }
 

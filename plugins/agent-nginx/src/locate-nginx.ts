@@ -42,6 +42,7 @@ export async function locate(
     config: file,
     files: configuration.files,
     directories: configuration.directories,
+    listensOn: configuration.addresses,
     notePath: `${configuration.pidFile}.systole`,
     reloadsOnChange: parameters.reloadOnChange,
     isKeptWarm: parameters.warm,

@@ -52,11 +52,9 @@ it.each([2, 3])(
     // It stays on a node that lacks only one of its ports.
     listenOn(bravo, [80]);
     await alpha.must("move web bravo");
-    await untilProblems(cluster, ["group-listens-otherwise"]);
     await alpha.must("add --group other --address 192.0.2.29");
-    await cluster.pass(3000);
-    expect((await alpha.status()).alerts).toMatchObject([{ name: "group-listens-otherwise" }]);
-    await alpha.must("cleanup web");
+    await cluster.pass(70_000);
+    expect(cluster.servers()).toEqual(["bravo"]);
     await untilProblems(cluster, []);
     for (const line of ["move web alpha", "clear web"]) await alpha.must(line);
     await expectBack();

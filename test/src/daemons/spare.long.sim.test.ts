@@ -1,10 +1,9 @@
-// The spare really serves: with the newest files, or else with those that have served, and on the ports that have answered.
+// The spare really serves: with the newest files that have passed their test, and on the ports that its services have.
 import { expect, it } from "vitest";
 import { CONF, joined } from "./clusters.js";
 import type { SimulatedMachine as Machine } from "./machine/machine.js";
 import { untilProblems } from "./operating.js";
 import { fileOf, set, start } from "./operator.js";
-import { serviceProgram } from "./machine/service.js";
 import { daemons } from "./in-test.js";
 
 const [SITE, CRL] = ["/etc/nginx/site.conf", "/etc/nginx/crl.pem"];
@@ -29,53 +28,85 @@ it("takes over with a change that the service has never loaded, and keeps it aft
   bravo.process("nginx")?.signal("SIGKILL");
   await cluster.pass(20_000);
   expect(loaded(bravo)).toMatch(/revoked.*newest/s);
-  expect(cluster.events("sync.fell-back")).toEqual([]);
 });
 
 it.each(["fault=refuses", "fault=ends", "fault=silent", "port=8080"])(
-  "falls back from %s, keeps a revocation, and says so until it is corrected",
+  "puts no older file back after %s, until a person restores one",
   async (fault) => {
     const { cluster, alpha, bravo, allHave } = await serving();
+    const { versions } = JSON.parse(await alpha.must("sync web --versions --json"));
     alpha.write(SITE, fault);
-    // More versions than are kept.
-    for (let count = 0; count < 12; count += 1) {
-      alpha.write(CRL, `revoked ${count}`);
-      await allHave(`revoked ${count}`, CRL);
-    }
-    await bravo.must("restart-daemon");
-    await cluster.pass(3000);
+    await allHave(fault, SITE);
     alpha.cutPower();
-    await cluster.pass(15_000);
-    expect([cluster.servers(), loaded(bravo)]).toEqual([
-      ["bravo"],
-      expect.stringMatching(/revoked 11.*has served/s),
-    ]);
+    await cluster.pass(120_000);
+    expect(bravo.read(SITE)).toBe(fault);
     await start(alpha);
-    await cluster.pass(90_000);
-    expect([await problems(alpha), alpha.read(SITE)]).toEqual([
-      expect.stringMatching(/files-fell-back.*site\.conf/),
-      fault,
-    ]);
-    bravo.write(SITE, "corrected");
-    await allHave("corrected", SITE);
-    await bravo.must("cleanup");
-    await untilProblems(cluster, []);
+    await cluster.pass(20_000);
+    await alpha.must(`sync web --restore ${versions.at(-1).number}`);
+    await allHave("has served", SITE);
+    await alpha.must("cleanup");
+    await cluster.until(() => [alpha, bravo].some((one) => loaded(one)?.includes("has served")), 60_000);
   },
 );
 
-it("leaves a broken edit with its author while a spare can take over, and falls back there when none can", async () => {
-  const { cluster, alpha, bravo, allHave } = await serving();
-  alpha.write(SITE, "fault=refuses");
-  await allHave("fault=refuses", SITE);
-  alpha.process("nginx")?.signal("SIGKILL");
+it.each([
+  ["broken", "unknown directive"],
+  ["fault=nowhere", "nginx would listen nowhere"],
+  ["loopback", "nginx would listen only on 127.0.0.1:80"],
+])("does not copy the change %s, and says at once what a failover would serve", async (text, why) => {
+  const { cluster, alpha, bravo } = await serving();
+  await alpha.must("restart-daemon");
+  await cluster.pass(5000);
+  alpha.write(SITE, text);
+  await cluster.pass(4000);
+  for (const one of [alpha, bravo]) {
+    const { code, out } = await one.systole("status --check");
+    expect([code, out.replaceAll(/\s+/g, " ")]).toEqual([
+      190,
+      expect.stringContaining(
+        `a failover would serve the earlier files, without the changes of ${SITE}: ${why}`,
+      ),
+    ]);
+  }
+  alpha.cutPower();
+  await cluster.pass(15_000);
+  expect(loaded(bravo)).toContain("has served");
+});
+
+it("copies files with which nginx listens only on the loopback address when a person chooses them", async () => {
+  const { cluster, alpha, allHave } = await serving();
+  alpha.write(SITE, "loopback");
+  await alpha.must("sync web --from alpha");
+  alpha.write(CRL, "revoked");
+  await allHave("revoked", CRL);
+  await untilProblems(cluster, []);
+});
+
+it.each(["move web bravo", "node standby alpha", "stop"])(
+  "`%s` first copies what is pending",
+  async (line) => {
+    const { cluster, alpha, bravo } = await serving();
+    alpha.write(SITE, "newest");
+    const moved = alpha.must(line);
+    await cluster.until(() => loaded(bravo) !== undefined);
+    expect(loaded(bravo)).toContain("newest");
+    await moved;
+  },
+);
+
+it("a node that returns gets the newest files before its group fails back", async () => {
+  const { cluster, alpha, bravo } = await serving();
+  await set(alpha, {
+    groups: { web: { ...fileOf(alpha).groups.web, prefer: ["alpha"], failback: "auto" } },
+  }).must("apply");
+  alpha.cutPower();
+  await cluster.pass(15_000);
+  bravo.write(SITE, "newest");
   await cluster.pass(10_000);
-  expect([cluster.servers(), alpha.read(SITE), bravo.read(SITE)]).toEqual([
-    ["bravo"],
-    "fault=refuses",
-    "has served",
-  ]);
-  bravo.cutPower();
-  await cluster.until(() => loaded(alpha)?.includes("has served") === true, 120_000);
+  const started = start(alpha);
+  await cluster.until(() => loaded(alpha) !== undefined, 60_000);
+  expect(loaded(alpha)).toContain("newest");
+  await started;
 });
 
 it("does not copy a reinstalled file, or an edit that has stopped the service", async () => {
@@ -95,32 +126,42 @@ it("does not copy a reinstalled file, or an edit that has stopped the service", 
   expect([cluster.servers(), bravo.read(SITE)]).toEqual([["bravo"], "has served"]);
 });
 
-it("takes back only the files of the service that fails", async () => {
-  const { cluster, alpha, bravo, all, allHave } = await serving();
-  for (const one of all) one.installService("shop", 90);
-  await alpha.must("add --service systemd:shop --yes");
-  await cluster.pass(10_000);
-  alpha.write(SITE, "newest");
-  alpha.write("/etc/shop/shop.conf", "fault=refuses");
-  await allHave("newest", SITE);
-  alpha.cutPower();
-  await cluster.pass(20_000);
-  expect([bravo.read(SITE), bravo.read("/run/shop.loaded")]).toEqual(["newest", "listen 90;\n"]);
+/** Adds the service `shop` on port 90 behind nginx. */
+async function withShop() {
+  const cluster = await daemons(2);
+  for (const one of cluster.machines) one.installService("shop", 90);
+  await cluster.alpha.must("add --service systemd:shop --yes");
+  await cluster.pass(30_000);
+  return { cluster, alpha: cluster.alpha, bravo: cluster.bravo };
+}
+
+it.each(["nginx", "shop"])("blames only %s when its port has closed", async (name) => {
+  const { cluster, alpha } = await withShop();
+  alpha.process(name)?.signal("SIGUSR1");
+  await cluster.pass(30_000);
+  expect(cluster.events("resource.failed").map(({ fields }) => fields.resource)).toEqual([
+    expect.stringContaining(name),
+  ]);
 });
 
-it("the last node tries older files if it cannot start with those that have served elsewhere", async () => {
-  const { cluster, alpha, bravo } = await serving();
-  bravo.programs.set("nginx", (...given) =>
-    bravo.read(SITE) === "needs a directory" ? 1 : serviceProgram("nginx", 80)(...given),
-  );
-  alpha.write(SITE, "needs a directory");
-  await alpha.must("restart nginx");
-  await cluster.pass(20_000);
-  alpha.cutPower();
-  await cluster.pass(10_000);
-  expect(loaded(bravo)).toContain("has served");
-  expect(await problems(bravo)).toContain("files-fell-back");
-});
+it.each([
+  ["nginx", SITE, "port=8080"],
+  ["systemd:shop", "/etc/shop/shop.conf", "port=9090"],
+  ["systemd:shop", "/etc/shop/shop.conf", "loopback"],
+])(
+  "takes the ports that %s has after a restart with %s: %s, also after a failover",
+  async (name, path, text) => {
+    const { cluster, alpha, bravo } = await withShop();
+    alpha.write(path, text);
+    await alpha.must(`restart ${name}`);
+    await cluster.pass(20_000);
+    expect(await problems(alpha)).toBe("[]");
+    alpha.cutPower();
+    await cluster.pass(200_000);
+    expect([cluster.events("resource.failed"), bravo.read(path)]).toEqual([[], text]);
+    expect(await problems(bravo)).not.toContain("group-");
+  },
+);
 
 it.each([
   ["hangs", false],
@@ -161,20 +202,6 @@ it("restarts a unit whose container has died behind a rule of the firewall", asy
   ]);
 });
 
-it("puts the newest files back if they are not the cause", async () => {
-  const { cluster, alpha, bravo, allHave } = await serving();
-  alpha.write(SITE, "newest");
-  await allHave("newest", SITE);
-
-  bravo.programs.set("nginx", async () => 1);
-  alpha.cutPower();
-  await cluster.pass(20_000);
-  bravo.programs.set("nginx", serviceProgram("nginx", 80));
-  await cluster.until(() => loaded(bravo) !== undefined, 120_000);
-  expect(loaded(bravo)).toContain("newest");
-  expect(await problems(bravo)).not.toContain("files-");
-});
-
 it("restarts a service whose port has closed, also without a peer and with a new daemon", async () => {
   const { cluster, alpha, bravo } = await serving();
   alpha.cutPower();
@@ -187,7 +214,7 @@ it("restarts a service whose port has closed, also without a peer and with a new
   expect([deaf?.isAlive, bravo.process("nginx")?.isAlive]).toEqual([false, true]);
 });
 
-it("leaves a service alone that starts slowly, is in maintenance, or has other ports that were accepted", async () => {
+it("leaves a service alone that starts slowly, is in maintenance, or has other ports", async () => {
   const { cluster, alpha, all } = await serving();
   for (const one of all) one.installService("shop", 90);
   await alpha.must("add --address 192.0.2.29 --service systemd:shop --yes");
@@ -197,10 +224,7 @@ it("leaves a service alone that starts slowly, is in maintenance, or has other p
   alpha.write(SITE, "port=8080");
   for (const line of ["restart shop", "restart nginx"]) await alpha.must(line);
   const running = [alpha.process("shop"), alpha.process("nginx")];
-  await cluster.pass(20_000);
-  expect(await problems(alpha)).toContain("80/tcp");
-  await alpha.must("cleanup web");
-  await cluster.pass(200_000);
+  await cluster.pass(220_000);
   await untilProblems(cluster, []);
   await alpha.must("maintenance on");
   alpha.process("nginx")?.signal("SIGUSR1");

@@ -22,6 +22,5 @@ export const reachability: Feature = {
   },
 };
 
-export type { Silence } from "./silences.js";
 export const loadSilences = () => import("./silences.js");
 export const loadAskOwners = () => import("./ask-owners.js");

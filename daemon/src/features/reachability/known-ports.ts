@@ -3,22 +3,24 @@ import { join } from "node:path";
 import { Mutex, parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import { createHash } from "node:crypto";
-import { specOf } from "@systole/core";
+import { isSameData, specOf } from "@systole/core";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { writtenMembers } from "../../node/config/written-groups.js";
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext } from "../../node/peers/service.js";
+import type { OpenPorts } from "./open-ports.js";
 
 const FILE = "known-ports";
 
 export const Known = v.object({
   /** Such as `80/tcp`. */
   ports: v.array(v.string()),
-  /** Where they were seen, and the resource that listened. */
+  /** Where they were seen. */
   node: v.string(),
-  resource: v.optional(v.string()),
-  /** Those for which its own processes had the sockets. */
-  ofResource: v.optional(v.array(v.string())),
+  /** Those for which the group's own processes had the sockets. The others are of containers, or forwarded by the firewall. */
+  own: v.optional(v.array(v.string())),
+  /** By resource: those at which it answered. */
+  of: v.optional(v.record(v.string(), v.array(v.string()))),
   /** A digest of the settings of the group's services. A change of those may be meant to bring other ports. */
   services: v.string(),
   /** Of two entries the later one counts. */
@@ -53,9 +55,19 @@ class KnownPorts {
     return Object.fromEntries([...this.groups].filter(([key]) => keys.has(key)));
   }
 
-  set(group: string, seen: Pick<Known, "ports" | "node" | "resource" | "ofResource">): void {
+  /** Makes `ports` the known ones. One that is not open now keeps its resources. */
+  set(group: string, ports: string[], seen: OpenPorts): void {
+    const before = this.of(group);
+    const among = (now: readonly string[] = [], former: readonly string[] = []): string[] =>
+      ports.filter((port) => (seen.ports.includes(port) ? now : former).includes(port));
+    const shares = [...seen.services].map(([name, one]) => [name, among(one.ports, before?.of?.[name])]);
+    const known = { ports, own: among(seen.own, before?.own), of: Object.fromEntries(shares) };
+    if (ports.length + (before?.ports.length ?? 0) === 0 || isSameData(before, { ...before, ...known }))
+      return;
     const atMs = Math.max(this.context.machine.clock.wallMs(), (this.groups.get(group)?.atMs ?? 0) + 1);
-    this.merge({ [group]: { ...seen, services: this.digestOf(group), atMs } });
+    this.merge({
+      [group]: { ...known, node: this.context.model().self, services: this.digestOf(group), atMs },
+    });
   }
 
   merge(others: Readonly<Record<string, Known>>): void {

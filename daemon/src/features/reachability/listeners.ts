@@ -22,6 +22,8 @@ export interface Service {
   readonly pid?: number;
   /** Of a socket unit, for which systemd listens. */
   readonly ports?: readonly string[];
+  /** Of a unit that starts containers: the ports that its command line publishes. */
+  readonly published?: readonly string[] | undefined;
 }
 
 type Socket = Listener & { readonly inode: string; readonly waiting: number };
@@ -41,9 +43,9 @@ export class Listeners {
 
   constructor(private readonly files: Files) {}
 
-  /** Undefined: the processes of these services are not known. */
-  async of(services: readonly Service[]): Promise<readonly Listener[] | undefined> {
-    if (services.length === 0) return undefined;
+  /** One entry for each service. Undefined: its processes are not known. */
+  async of(services: readonly Service[]): Promise<readonly (readonly Listener[] | undefined)[]> {
+    if (services.length === 0) return [];
     const tables = (["tcp", "udp"] as const).flatMap((one) => [
       socketsIn(this.files, one, ""),
       socketsIn(this.files, one, "6"),
@@ -60,11 +62,7 @@ export class Listeners {
         return found;
       }),
     );
-    const own = all.filter(({ inode }) => sets.some((set) => set?.has(inode)));
-    // A service that is not known may be the one that clients call.
-    return sets.includes(undefined) && own.every(({ address }) => /^127\.|^::1$/.test(address))
-      ? undefined
-      : own;
+    return sets.map((set) => set && all.filter(({ inode }) => set.has(inode)));
   }
 }
 

@@ -33,9 +33,10 @@ export interface OpenPorts {
   readonly ports: readonly string[];
   /** Known ports that certainly do not answer. */
   readonly missing: readonly string[];
-  /** The service that listens, or else the last one. */
-  readonly resource: string | undefined;
-  readonly ofResource: readonly string[];
+  /** The `ports` for which the group's own processes have the sockets. */
+  readonly own: readonly string[];
+  /** By resource: its share of the `ports`, and its sockets on any address if its processes are known. */
+  readonly services: ReadonlyMap<string, { ports: readonly string[]; sockets: OpenPorts["listeners"] }>;
 }
 
 /** `addresses`: those of this node at which the group should answer. */
@@ -47,26 +48,34 @@ export async function openPortsOf(
   const known = knownPortsOf(context).of(group.key)?.ports ?? [];
   const services = await servicesOf(group.key, context);
   const covered = [...addresses, ...addressesOf(group.key, context.model())];
-  const portsOfAll = async (some: readonly Service[]): Promise<readonly string[]> =>
-    portsOn(covered, await listeners(context).of(some));
-  const own = await listeners(context).of(services);
-  const direct = portsOn(covered, own);
-  // A unit whose own processes do not explain it may have started a container.
-  const isIndirect = own === undefined && services.some(({ unit }) => unit !== undefined);
+  const portsOfOne = async (one: Service): Promise<readonly string[]> =>
+    portsOn(covered, (await listeners(context).of([one]))[0]);
+  const sockets = await listeners(context).of(services);
+  const found = sockets.flatMap((some = []) => some);
+  const direct = portsOn(covered, found);
+  // A service that is not known may be the one that clients call, and a unit may have started a container for that.
+  const isExplained =
+    (services.length > 0 && !sockets.includes(undefined)) ||
+    found.some(({ address }) => !/^127\.|^::1$/.test(address));
+  const isIndirect = !isExplained && services.some(({ unit }) => unit !== undefined);
+  const named = services.flatMap(({ published = [] }) => published);
   const isMeant = ({ port, address, to }: Forward): boolean =>
     address === undefined
-      ? isIndirect || known.includes(port) || direct.includes(to)
+      ? isIndirect || known.includes(port) || named.includes(port) || direct.includes(to)
       : covered.includes(plainAddress(address));
 
   const isInDoubt = known.length === 0 || known.some((port) => !direct.includes(port));
-  const forwards =
-    services.length === 0 ? [] : await forwardsOf(context, isInDoubt ? RULES_MS.inDoubt : RULES_MS.usual);
-  const forwarded = forwards.filter(isMeant).map(({ port }) => port);
-  const others = [...(isIndirect ? await portsOfAll([CONTAINERS]) : []), ...forwarded].slice(0, MAX_PROBED);
+  const rulesMs = isInDoubt ? RULES_MS.inDoubt : RULES_MS.usual;
+  const forwards = (services.length === 0 ? [] : await forwardsOf(context, rulesMs)).filter(isMeant);
+  const forwarded = forwards.map(({ port }) => port);
+  const others = [...named, ...(isIndirect ? await portsOfOne(CONTAINERS) : []), ...forwarded].slice(
+    0,
+    MAX_PROBED,
+  );
   const isOpen = async (port: string): Promise<boolean | undefined> => {
     if (direct.includes(port) && !(forwarded.includes(port) && known.includes(port))) return true;
     if (port.endsWith("/udp"))
-      return forwarded.includes(port) || (await portsOfAll([{ ...CONTAINERS, ports: [port] }])).length > 0;
+      return forwarded.includes(port) || (await portsOfOne({ ...CONTAINERS, ports: [port] })).length > 0;
     return answersAt(addresses, Number.parseInt(port), forwarded.includes(port) ? group : undefined, context);
   };
   const all = [...new Set([...known, ...direct, ...others])]
@@ -75,25 +84,42 @@ export async function openPortsOf(
   const answers = await Promise.all(all.map(isOpen));
   const ports = all.filter((_, at) => answers[at] === true);
   const missing = all.filter((port, at) => answers[at] === false && known.includes(port));
-  const more = ports
-    .filter((port) => !direct.includes(port))
-    .map((port): Listener => ({
-      protocol: port.endsWith("/udp") ? "udp" : "tcp",
-      address: "::",
-      port: Number.parseInt(port),
-    }));
-  let [resource, ofResource] = [services.at(-1)?.resource, services.length === 1 ? direct : []];
-  for (const one of services.length > 1 ? services : []) {
-    const its = await portsOfAll([one]);
-    if (its.length > 0) [resource, ofResource] = [one.resource, [...its]];
-  }
+  const indirect = ports.filter((port) => !direct.includes(port));
+  // Ports that no unit names belong to the units of containers, or else to all whose processes are not known.
+  const unnamed = isExplained ? [] : indirect.filter((port) => !named.includes(port));
+  const hasContainers = services.some(({ published }) => published !== undefined);
+  const shares = services.flatMap(({ resource, published }, at) => {
+    const own = portsOn(covered, sockets[at]);
+    const its = [
+      ...own,
+      ...forwards.flatMap(({ port, to }) => (own.includes(to) ? port : [])),
+      ...(published ?? []),
+      ...((hasContainers ? published?.length === 0 : sockets[at] === undefined) ? unnamed : []),
+    ];
+    const share = { ports: ports.filter((port) => its.includes(port)), sockets: sockets[at] };
+    return resource === undefined ? [] : [[resource, share] as const];
+  });
+  const more = indirect.map((port): Listener => ({
+    protocol: port.endsWith("/udp") ? "udp" : "tcp",
+    address: "::",
+    port: Number.parseInt(port),
+  }));
   return {
-    listeners: more.length + missing.length === 0 ? own : [...(own ?? []), ...more],
+    listeners: isExplained ? [...found, ...more] : more.length + missing.length === 0 ? undefined : more,
     ports,
     missing,
-    resource,
-    ofResource,
+    own: direct.filter((port) => !forwarded.includes(port)),
+    services: new Map(shares),
   };
+}
+
+/** Whether a resource has lost all its `known` ports, and has no other. */
+export function isSilent(
+  resource: string,
+  known: readonly string[],
+  { services, missing }: OpenPorts,
+): boolean {
+  return !services.get(resource)?.ports.length && known.every((port) => missing.includes(port));
 }
 
 /** `forwarded`: the group, if a rule of the firewall has this port. Undefined: nobody can tell. */
@@ -131,7 +157,7 @@ async function servicesOf(
   group: string,
   { machine, model, handle }: DaemonContext,
 ): Promise<readonly Service[]> {
-  const members = writtenMembers(model(), group);
+  const members = writtenMembers(model(), group).filter(({ agent }) => agent !== "ipaddr");
   // The primary of a replicated resource answers on the addresses of the groups that run with it.
   const services: Service[] = (handle.status().replication ?? []).flatMap(
     ({ resource: name, boundGroups }) => {
@@ -139,26 +165,55 @@ async function servicesOf(
       return pid === undefined ? [] : { unit: undefined, name, pid };
     },
   );
-  for (const { name, agent } of members.filter((one) => one.agent !== "ipaddr")) {
+  for (const { name, agent } of members) {
     const spec = specOf(model(), name);
     const unit = spec && (await handle.agent?.(agent).unit?.(spec, timeLimit(machine.clock, UNIT_MS)));
     if (unit?.endsWith(".socket") === true)
       services.push({ resource: name, unit, name: agent, ports: await portsOf(machine, unit) });
+    // A lone service has all ports of its group.
+    const published = unit && members.length > 1 ? await publishedBy(machine, unit) : undefined;
     // Disks, mounts and timers have no process.
     if (unit?.endsWith(".service") ?? !DISK.test(typeOf(agent, spec?.args ?? [])))
-      services.push({ resource: name, unit, name: agent });
+      services.push({ resource: name, unit, name: agent, published });
   }
   return services;
 }
 
 /** Such as `80/tcp`. */
 async function portsOf(machine: Machine, socketUnit: string): Promise<readonly string[]> {
-  const systemctl = new Systemctl(machine.processes);
-  const shown = await systemctl.ask(
-    ["show", "--property=Listen", "--", socketUnit],
-    timeLimit(machine.clock, UNIT_MS),
+  return [
+    ...(await propertyOf(machine, socketUnit, "Listen")).matchAll(/:(\d+) \((Stream|Datagram)\)$/gm),
+  ].map(([, port, kind]) => `${port}/${kind === "Stream" ? "tcp" : "udp"}`);
+}
+
+/** The ports that the command of a unit publishes, as in `podman run -p 80:8080`. Undefined: it starts no container. */
+async function publishedBy(machine: Machine, unit: string): Promise<readonly string[] | undefined> {
+  const command = await propertyOf(machine, unit, "ExecStart");
+  if (!/docker|podman|nerdctl/.test(command)) return undefined;
+  const options = command.matchAll(/ (?:-p ?|--publish[ =])(?:[\d.]+:|\[[\da-f:]+\]:)?(\d+):\d+(\/udp)?/g);
+  return [...options].map(([, port, protocol = "/tcp"]) => port + protocol);
+}
+
+async function propertyOf({ processes, clock }: Machine, unit: string, name: string): Promise<string> {
+  const shown = await new Systemctl(processes).ask(
+    ["show", `--property=${name}`, "--", unit],
+    timeLimit(clock, UNIT_MS),
   );
-  return [...(shown.ok ? shown.value : "").matchAll(/:(\d+) \((Stream|Datagram)\)$/gm)].map(
-    ([, port, kind]) => `${port}/${kind === "Stream" ? "tcp" : "udp"}`,
-  );
+  return shown.ok ? shown.value : "";
+}
+
+/** Whether a service was started or reloaded since then, as far as its agent can tell. */
+export async function isLoadedSince(
+  resource: string,
+  atMs: number,
+  { machine, model, handle }: DaemonContext,
+): Promise<boolean> {
+  const { agent } =
+    model()
+      .groups.flatMap(({ resources }) => resources)
+      .find(({ name }) => name === resource) ?? {};
+  const spec = specOf(model(), resource);
+  const loadedAtMs =
+    agent && spec && (await handle.agent?.(agent).loadedAtMs?.(spec, timeLimit(machine.clock, UNIT_MS)));
+  return typeof loadedAtMs === "number" && (loadedAtMs === 0 || loadedAtMs > atMs);
 }

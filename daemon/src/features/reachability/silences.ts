@@ -1,51 +1,34 @@
-// A service that answers on none of its known ports has failed, whatever its agent says. Each check of the agent is followed by a look at the ports.
-// That runs beside the check, so that it never makes one slow, and a later check reports the result.
-import { specOf } from "@systole/core";
+// A service that has had ports on the addresses of its group, and answers on none now, has failed, whatever its agent says. Each check of the agent is
+// followed by a look at the ports. That runs beside the check, so that it never makes one slow, and a later check reports the result.
 import { errorText } from "@systole/core/errors";
-import { pause, background, timeLimit } from "../../kit/time.js";
+import { pause, background } from "../../kit/time.js";
+import { SERVICE_AGENTS } from "../../node/config/known-services.js";
 import { everywhereOf } from "../../node/config/systole-yaml/everywhere.js";
 import { writtenMembers, groupOfMember, runsEverywhere } from "../../node/config/written-groups.js";
 import type { Review } from "../../node/control/cluster-handle.js";
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext } from "../../node/peers/service.js";
-import { addressesOf, opensAtStart } from "./examine.js";
+import { addressesOf } from "./examine.js";
 import { Hang } from "./hang.js";
 import { knownPortsOf } from "./known-ports.js";
-import { openPortsOf } from "./open-ports.js";
+import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
 import { isProbed } from "./settings.js";
 
 const LOOK_MS = { first: 250, longest: 4000 } as const;
 /** How long a silence may last. Those of a service that may still be starting double with each failure, so that a slow one comes up in the end. */
-const PATIENCE_MS = {
-  lost: 6000,
-  settled: 10_000,
-  otherPorts: 60_000,
-  starting: 120_000,
-  withoutSockets: 600_000,
-} as const;
-const ASK_MS = 5000;
+const PATIENCE_MS = { lost: 6000, settled: 10_000, starting: 120_000, withoutSockets: 600_000 } as const;
 
-/** Known ports of a group that do not answer on this node. */
-export interface Silence {
-  readonly reason: string;
-  /** No known port answers. */
-  readonly isTotal: boolean;
-  /** The service has finished its start, so waiting will not help. */
-  readonly isSettled: boolean;
-  readonly hasSockets: boolean;
-  readonly hasOtherPorts: boolean;
-}
-
-/** The services of a group since their last start. */
+/** A service since its last start. */
 interface Run {
+  readonly group: string;
+  readonly resource: string;
   readonly startLimitMs: number;
-  /** By resource. */
-  readonly checks: Map<string, () => void>;
+  readonly checkNow: () => void;
   readonly hang: Hang;
   hasProcess?: boolean;
   isFollowed?: boolean;
-  /** The last answer, by the wall clock, and where to ask for the next. */
-  answered?: { readonly atMs: number; readonly address: string | undefined };
+  /** The last answer, by the wall clock. */
+  answeredAtMs?: number;
   silence?: string | undefined;
   hasFailed?: boolean;
 }
@@ -55,9 +38,9 @@ export const silencesOf: (context: DaemonContext) => Silences = oncePerDaemon(
 );
 
 class Silences {
-  /** A silence has begun or ended. */
+  /** A silence has begun or ended, or a service has other ports. */
   onChange: (() => void) | undefined;
-  /** Both by group. */
+  /** Both by resource. */
   private readonly runs = new Map<string, Run>();
   private readonly failures = new Map<string, number>();
 
@@ -73,18 +56,75 @@ class Silences {
   /** Why the addresses of groups with `everywhere` are better on another node, by the first of them. */
   obstacles(): readonly { readonly resource: string; readonly reason: string }[] {
     const model = this.context.model();
-    return [...this.runs].flatMap(([group, { silence: reason }]) =>
+    return [...this.runs.values()].flatMap(({ group, silence: reason }) =>
       reason === undefined || !runsEverywhere(model, group)
         ? []
         : { resource: model.groups.find(({ key }) => key === group)?.resources[0]?.name ?? "", reason },
     );
   }
 
-  /** `waits`: the services are not started here, or are left to an operator. Undefined: nothing is missing. */
-  async look(group: string): Promise<Silence | "waits" | undefined> {
-    const { model, handle } = this.context;
-    const known = knownPortsOf(this.context).of(group)?.ports ?? [];
-    if (known.length === 0 || addressesOf(group, model()).length === 0) return undefined;
+  private readonly review: Review = async (result, { resource, action, withinMs, checkNow }) => {
+    const { machine, model, log } = this.context;
+    const group = groupOfMember(model(), resource);
+    if (action === "stop") this.runs.delete(resource);
+    if (group === undefined || !result.ok || result.state !== "running" || result.pausedBy !== undefined)
+      return result;
+    const run: Run = this.runs.get(resource) ?? {
+      group,
+      resource,
+      startLimitMs: withinMs,
+      checkNow,
+      hang: new Hang(),
+    };
+    this.runs.set(resource, run);
+    run.hasProcess = result.pid !== undefined;
+    if (run.isFollowed !== true) {
+      run.isFollowed = true;
+      void this.follow(run)
+        .catch((error: unknown) =>
+          log.error("daemon.service.failed", { service: "reachability", reason: errorText(error) }),
+        )
+        .finally(() => (run.isFollowed = false));
+    }
+    if (action !== "status") return result;
+    const pid = isProbed(group, model()) ? result.pid : undefined;
+    const reason =
+      run.hasFailed === true ? run.silence : pid && (await run.hang.look(machine, pid, this.portsOf(run)));
+    return reason ? { ...result, state: "failed", reason } : result;
+  };
+
+  private portsOf({ group, resource }: Run): readonly string[] {
+    return knownPortsOf(this.context).of(group)?.of?.[resource] ?? [];
+  }
+
+  /** Returns when a port answers, or the run has ended. */
+  private async follow(run: Run): Promise<void> {
+    const { clock } = this.context.machine;
+    let [sinceMs, pauseMs]: [number, number] = [Infinity, LOOK_MS.first];
+    for (; this.runs.get(run.resource) === run; pauseMs = Math.min(1.5 * pauseMs, LOOK_MS.longest)) {
+      const found = await this.look(run);
+      sinceMs = typeof found === "string" ? Infinity : Math.min(sinceMs, clock.nowMs());
+      const forMs = clock.nowMs() - sinceMs;
+      const patienceMs = typeof found === "string" ? Infinity : await this.patienceMs(run, found);
+      const silence = `${run.resource} does not answer on ${this.portsOf(run).join(", ")}, as it used to`;
+      this.note(run, forMs >= PATIENCE_MS.lost / 3 ? silence : undefined, forMs >= patienceMs);
+      if (found === "answers") return void (run.answeredAtMs = clock.wallMs());
+      await pause(background(clock), pauseMs);
+    }
+  }
+
+  /** Returns the ports of the group if the service is silent. `waits`: the group is not started here, or is left to an operator. */
+  private async look(run: Run): Promise<OpenPorts | "waits" | "answers"> {
+    const { machine, model, handle } = this.context;
+    const [{ group, resource }, known] = [run, this.portsOf(run)];
+    if (known.length === 0 || addressesOf(group, model()).length === 0) return "answers";
+    const own = model().nodeAddresses?.[model().self] ?? [];
+    const [address] = runsEverywhere(model(), group) ? own : addressesOf(group, model());
+    const port = known.find((one) => one.endsWith("/tcp"));
+    // The cheap look of a cluster at rest.
+    if (address && port && run.answeredAtMs !== undefined && run.silence === undefined)
+      if ((await machine.sockets.probe(address, Number.parseInt(port))) === "open") return "answers";
+
     const { self, policy } = handle.status();
     const view = policy.groups.find(({ key }) => key === group);
     const here =
@@ -92,120 +132,36 @@ class Silences {
     const { maintenance = [], modes = {} } = policy.record ?? {};
     const isLeft = maintenance === "cluster" || maintenance.includes(group) || modes[self] === "maintenance";
     if (view === undefined || here?.owner !== self || here.state !== "started" || isLeft) return "waits";
-    const addresses =
-      view.owner === self && view.state === "started"
-        ? addressesOf(group, model())
-        : (model().nodeAddresses?.[self] ?? []);
-    const { ports, missing, listeners = [] } = await openPortsOf(view, addresses, this.context);
-    if (missing.length === 0) return undefined;
-
-    const isOnLoopback = listeners.some(
-      ({ address, port, protocol }) =>
-        /^127\.|^::1$/.test(address) && missing.includes(`${port}/${protocol}`),
-    );
-    return {
-      reason: `${group} does not answer on ${missing.join(", ")}, as it used to`,
-      isTotal: !ports.some((port) => known.includes(port)),
-      isSettled: opensAtStart(group, model()) || isOnLoopback,
-      hasSockets: listeners.length > 0,
-      hasOtherPorts: ports.some((port) => !known.includes(port)),
-    };
+    const serves = view.owner === self && view.state === "started";
+    const open = await openPortsOf(view, serves ? addressesOf(group, model()) : own, this.context);
+    if (isSilent(resource, known, open)) return open;
+    if (open.missing.length > 0) this.onChange?.();
+    return "answers";
   }
 
-  private readonly review: Review = async (result, { resource, action, withinMs, checkNow }) => {
-    const group = groupOfMember(this.context.model(), resource);
-    if (group === undefined) return result;
-    if (action === "stop") this.runs.delete(group);
-    if (!result.ok || result.state !== "running" || result.pausedBy !== undefined) return result;
-    const run: Run = this.runs.get(group) ?? { startLimitMs: withinMs, checks: new Map(), hang: new Hang() };
-    this.runs.set(group, run);
-    run.checks.set(resource, checkNow);
-    const known = knownPortsOf(this.context).of(group);
-    const isBlamed = resource === (known?.resource ?? resource);
-    if (isBlamed) run.hasProcess = result.pid !== undefined;
-    if (run.isFollowed !== true) {
-      run.isFollowed = true;
-      void this.follow(group, run)
-        .catch((error: unknown) =>
-          this.context.log.error("daemon.service.failed", {
-            service: "reachability",
-            reason: errorText(error),
-          }),
-        )
-        .finally(() => (run.isFollowed = false));
-    }
-    if (action !== "status" || !isBlamed) return result;
-    const ports = known?.ofResource ?? [];
-    const pid = isProbed(group, this.context.model()) ? result.pid : undefined;
-    const reason =
-      run.hasFailed === true ? run.silence : pid && (await run.hang.look(this.context.machine, pid, ports));
-    return reason ? { ...result, state: "failed", reason } : result;
-  };
-
-  /** Returns when a port answers, or the run has ended. */
-  private async follow(group: string, run: Run): Promise<void> {
-    const { clock } = this.context.machine;
-    let [sinceMs, pauseMs]: [number, number] = [Infinity, LOOK_MS.first];
-    for (; this.runs.get(group) === run; pauseMs = Math.min(1.5 * pauseMs, LOOK_MS.longest)) {
-      const found = (await this.answersAgain(group, run)) ? undefined : await this.look(group);
-      const silence = found === "waits" || found?.isTotal !== true ? undefined : found;
-      sinceMs = silence === undefined ? Infinity : Math.min(sinceMs, clock.nowMs());
-      const forMs = clock.nowMs() - sinceMs;
-      const hasFailed =
-        silence !== undefined &&
-        forMs >= PATIENCE_MS.lost &&
-        forMs >= (await this.patienceMs(group, run, silence));
-      this.note(group, run, forMs >= PATIENCE_MS.lost / 3 ? silence?.reason : undefined, hasFailed);
-      if (silence === undefined && found !== "waits") return this.noteAnswer(group, run);
-      await pause(background(clock), pauseMs);
-    }
-  }
-
-  private note(group: string, run: Run, silence: string | undefined, hasFailed: boolean): void {
+  private note(run: Run, silence: string | undefined, hasFailed: boolean): void {
     const [isOther, isNewFailure] = [run.silence !== silence, hasFailed && run.hasFailed !== true];
     Object.assign(run, { silence, hasFailed });
     if (isOther) this.onChange?.();
     if (!isNewFailure) return;
-    if (run.answered === undefined) this.failures.set(group, (this.failures.get(group) ?? 0) + 1);
-    for (const check of run.checks.values()) check();
+    if (run.answeredAtMs === undefined)
+      this.failures.set(run.resource, (this.failures.get(run.resource) ?? 0) + 1);
+    run.checkNow();
   }
 
-  private noteAnswer(group: string, run: Run): void {
-    const { machine, model } = this.context;
-    const isCopy = runsEverywhere(model(), group);
-    const [address] = isCopy ? (model().nodeAddresses?.[model().self] ?? []) : addressesOf(group, model());
-    run.answered = { atMs: machine.clock.wallMs(), address };
-  }
-
-  /** The cheap look of a cluster at rest. */
-  private async answersAgain(group: string, { answered, silence }: Run): Promise<boolean> {
-    const { ports = [], ofResource = [] } = knownPortsOf(this.context).of(group) ?? {};
-    const port = [...ofResource, ...ports].find((one) => one.endsWith("/tcp"));
-    if (port === undefined || answered?.address === undefined || silence !== undefined) return false;
-    return (await this.context.machine.sockets.probe(answered.address, Number.parseInt(port))) === "open";
-  }
-
-  private async patienceMs(
-    group: string,
-    run: Run,
-    { isSettled, hasSockets, hasOtherPorts }: Silence,
-  ): Promise<number> {
-    if (isSettled || (run.answered !== undefined && !(await this.isLoadedSince(group, run.answered.atMs))))
-      return hasOtherPorts ? PATIENCE_MS.otherPorts : PATIENCE_MS[run.answered ? "lost" : "settled"];
+  private async patienceMs(run: Run, { services }: OpenPorts): Promise<number> {
+    const { group, resource, answeredAtMs } = run;
+    const { agent = "" } =
+      writtenMembers(this.context.model(), group).find(({ name }) => name === resource) ?? {};
+    const sockets = services.get(resource)?.sockets ?? [];
+    const isOnLoopback = sockets.some(({ port, protocol }) =>
+      this.portsOf(run).includes(`${port}/${protocol}`),
+    );
+    if (answeredAtMs !== undefined && !(await isLoadedSince(resource, answeredAtMs, this.context)))
+      return PATIENCE_MS.lost;
+    if (SERVICE_AGENTS.includes(agent) || isOnLoopback) return PATIENCE_MS.settled;
     const usualMs =
-      run.hasProcess === true && !hasSockets ? PATIENCE_MS.withoutSockets : PATIENCE_MS.starting;
-    return Math.max(usualMs, run.startLimitMs) * 2 ** (this.failures.get(group) ?? 0);
-  }
-
-  /** Whether an operator or systemd has restarted a service. */
-  private async isLoadedSince(group: string, atMs: number): Promise<boolean> {
-    const { machine, model, handle } = this.context;
-    for (const { name, agent } of writtenMembers(model(), group)) {
-      const spec = specOf(model(), name);
-      const loadedAtMs =
-        spec && (await handle.agent?.(agent).loadedAtMs?.(spec, timeLimit(machine.clock, ASK_MS)));
-      if (loadedAtMs !== undefined && (loadedAtMs === 0 || loadedAtMs > atMs)) return true;
-    }
-    return false;
+      run.hasProcess && sockets.length === 0 ? PATIENCE_MS.withoutSockets : PATIENCE_MS.starting;
+    return Math.max(usualMs, run.startLimitMs) * 2 ** (this.failures.get(resource) ?? 0);
   }
 }

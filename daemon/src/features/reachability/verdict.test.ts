@@ -69,9 +69,9 @@ it("finds the socket of a process, and tells it from a closed port", async () =>
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
   const name = readFileSync("/proc/self/comm", "utf8").trim();
-  expect(await new Listeners(machine.files).of([{ unit: undefined, name }])).toContainEqual(
+  expect((await new Listeners(machine.files).of([{ unit: undefined, name }]))[0]).toContainEqual(
     expect.objectContaining(tcp("127.0.0.1", port)),
   );
-  expect(await new Listeners(machine.files).of([{ unit: "nothing.service", name }])).toBeUndefined();
+  expect(await new Listeners(machine.files).of([{ unit: "nothing.service", name }])).toEqual([undefined]);
   expect([await probe("127.0.0.1", port), await probe("127.0.0.2", port)]).toEqual(["open", "refused"]);
 });

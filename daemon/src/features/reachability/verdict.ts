@@ -75,7 +75,7 @@ export function targetsOf({ addresses, listeners }: Pick<Observation, "addresses
   });
 }
 
-export const SAME_FILES = "give the service the same configuration on all nodes (docs/sync.md)";
+const SAME_FILES = "give the service the same configuration on all nodes (docs/sync.md)";
 const SWITCH_OFF = "if only the nodes are kept out, switch `reachability` off (docs/reachability.md)";
 
 /** Says where the services listen, if that is on none of the addresses. */
@@ -110,7 +110,7 @@ export function verdictOf(seen: Observation): Verdict {
   if (before.length > 0 && !before.some((port) => ports.includes(port))) {
     const verdict = unreachable(
       `its service does not listen on ${before.join(", ")}, as it did ${former?.node === node ? "before" : `on ${former?.node}`}`,
-      `${SAME_FILES}; if other ports are intended, run \`systole cleanup\``,
+      SAME_FILES,
     );
     return listeners?.length === 0 && !seen.opensAtStart ? { ...verdict, state: "starting" } : verdict;
   }

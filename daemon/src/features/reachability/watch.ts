@@ -13,9 +13,9 @@ import { newAlert } from "../../node/problems/problems.js";
 import type { Alert } from "../../node/status/status-schema.js";
 import { addressesOf, probeAll, probedByPeers, opensAtStart } from "./examine.js";
 import { AllKnown, knownPortsOf } from "./known-ports.js";
-import { openPortsOf, type OpenPorts } from "./open-ports.js";
+import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
 import { silencesOf } from "./silences.js";
-import { MAX_PROBED, SAME_FILES, Target, type Verdict, verdictOf, targetsOf } from "./verdict.js";
+import { MAX_PROBED, Target, type Verdict, verdictOf, targetsOf } from "./verdict.js";
 import { isInCloud } from "../../node/config/model-plugins.js";
 
 const PAUSES_MS = { settle: 1000, doubt: 4000, usual: 60_000 } as const;
@@ -26,7 +26,7 @@ export const GROUPS_AT_ONCE = 16;
 
 /** @limit Resources: Ports of a group that are remembered. Further ones are not missed. */
 const MAX_KNOWN = 32;
-/** For so long a new group is looked at often, until it has a port. */
+/** For so long after a start the groups are looked at often, until each service has a port. */
 const FIRST_PORTS_MS = 20_000;
 
 const Question = v.variant("ask", [
@@ -36,7 +36,7 @@ const Question = v.variant("ask", [
     group: v.string(),
     targets: v.pipe(v.array(Target), v.maxLength(MAX_PROBED)),
   }),
-  /** The caller serves these groups on these `ports`; none: an operator accepts the present ones. Nodes since 1.2 read `known` instead. */
+  /** The caller's `known` ports. Or the groups, as keys of `ports`, whose missing ports an operator gives up. */
   v.object({
     ask: v.literal("note"),
     ports: v.record(v.string(), v.array(v.string())),
@@ -62,7 +62,7 @@ export const reachabilityService: Service<ReachabilityQuestion> = {
     if (question.ask === "probe")
       return probeAll(context.machine, question.group, question.targets, context.model());
     const watch = watchOf(context);
-    if (question.ask === "note") return watch.note(context.from, question) ?? null;
+    if (question.ask === "note") return watch.note(question) ?? null;
     return watch.verdictOf(question);
   },
 };
@@ -70,9 +70,8 @@ export const reachabilityService: Service<ReachabilityQuestion> = {
 export const watchOf: (context: DaemonContext) => Watch = oncePerDaemon((context) => new Watch(context));
 
 interface Finding {
-  /** Open ports that are not known yet, and since when. */
-  readonly newPorts: ReadonlyMap<string, number>;
-  readonly firstMs: number;
+  /** When no known port was missing, by the wall clock. */
+  readonly wholeAtMs: number;
   readonly verdict: Verdict;
   readonly atMs: number;
   /** What is wrong, and since when. */
@@ -85,6 +84,7 @@ class Watch implements DaemonTask {
   /** The groups whose ports are taken as the next look finds them. */
   private readonly accepted = new Set<string>();
   private told: unknown;
+  private startedMs = -Infinity;
   private wake = new AbortController();
   private readonly stopping = new AbortController();
   private readonly endWatching: () => void;
@@ -102,7 +102,8 @@ class Watch implements DaemonTask {
     this.endWatching = context.events.listen((entry) => {
       const { name } = typed(entry);
       if (name === "node.changed") this.told = undefined;
-      if (name === "node.changed" || name === "group.seen") this.wake.abort();
+      if (name === "resource.started") this.startedMs = context.machine.clock.nowMs();
+      if (["node.changed", "group.seen", "resource.started"].includes(name)) this.wake.abort();
     });
     silencesOf(context).onChange = () => this.wake.abort();
     void this.run();
@@ -120,12 +121,10 @@ class Watch implements DaemonTask {
     this.wake.abort();
   }
 
-  note(node: string, { ports, known }: Extract<ReachabilityQuestion, { ask: "note" }>): undefined {
+  note({ ports, known }: Extract<ReachabilityQuestion, { ask: "note" }>): undefined {
     if (known !== undefined) return void knownPortsOf(this.context).merge(known);
-    for (const [group, its] of Object.entries(ports))
-      if (its.length > 0) knownPortsOf(this.context).set(group, { node, ports: its });
-      else this.accepted.add(group);
-    if (this.accepted.size > 0) this.wake.abort();
+    for (const group of Object.keys(ports)) this.accepted.add(group);
+    this.wake.abort();
   }
 
   async verdictOf({ group: key, by, withinMs }: VerdictQuestion): Promise<Verdict> {
@@ -150,7 +149,7 @@ class Watch implements DaemonTask {
     const model = this.context.model();
     const addresses = addressesOf(key, model);
     const open = await openPortsOf(group, addresses, this.context);
-    const newPorts = this.learn(key, open);
+    const wholeAtMs = await this.learn(key, open);
     const former = knownPortsOf(this.context).of(key);
     const seen = {
       node: model.self,
@@ -175,57 +174,49 @@ class Watch implements DaemonTask {
               ...words,
               ports: missing.join(", "),
               former: former.node === seen.node ? "this node before" : former.node,
-              advice: `${missing.some((port) => former.ofResource?.includes(port) === false) ? "check the service, container or rule of the firewall that had it" : SAME_FILES}; if it is intended, run \`systole cleanup ${key}\``,
             })
           : undefined;
     const [before, atMs] = [this.findings.get(key), this.context.machine.clock.nowMs()];
     this.findings.set(key, {
       verdict,
-      newPorts,
-      firstMs: before?.firstMs ?? atMs,
+      wholeAtMs,
       atMs,
       ...(alert && { fault: { alert, sinceMs: before?.fault?.sinceMs ?? atMs } }),
     });
     return verdict;
   }
 
-  /** Adds lasting ports to the known ones, unless one of those is missing. Returns the others. */
-  private learn(
-    group: string,
-    { ports, missing, resource, ofResource, listeners = [] }: OpenPorts,
-  ): Finding["newPorts"] {
-    const [memory, nowMs] = [knownPortsOf(this.context), this.context.machine.clock.nowMs()];
+  /** Makes the open ports the known ones. A missing one stays known only as the sign of a fault. Returns `Finding.wholeAtMs`. */
+  private async learn(group: string, open: OpenPorts): Promise<number> {
+    const memory = knownPortsOf(this.context);
+    const { ports = [], own = ports, of = {}, atMs = 0 } = memory.of(group) ?? {};
+    const { verdict, wholeAtMs = atMs } = this.findings.get(group) ?? {};
+    // A service closes its own sockets on purpose. A container or a rule of the firewall goes on purpose only with a restart.
+    let lost = open.missing.filter((port) => !own.includes(port));
+    const silent: string[] = [];
+    for (const [name, { sockets }] of open.missing.length > 0 ? open.services : []) {
+      const isLoaded = await isLoadedSince(name, wholeAtMs, this.context);
+      if (isLoaded) lost = [];
+      // It may have been told to listen only behind another service of its group.
+      const isBehind = sockets !== undefined && (sockets.length > 0 || isLoaded);
+      if (!isBehind && isSilent(name, of[name] ?? [], open)) silent.push(...(of[name] ?? []));
+    }
     // `systole cleanup` also follows a mere failure, and must not make silence the measure.
-    const isAccepted = this.accepted.delete(group) && listeners.length > 0;
-    if (missing.length > 0 && !isAccepted) return new Map();
-    const known = (memory.of(group)?.ports ?? []).filter((port) => !missing.includes(port));
-    const before = this.findings.get(group)?.newPorts;
-    const fresh = new Map(
-      ports.filter((port) => !known.includes(port)).map((port) => [port, before?.get(port) ?? nowMs]),
-    );
-    const lasting = [...fresh].flatMap(([port, sinceMs]) =>
-      nowMs - sinceMs >= lastingMs(port, known.length === 0) ? port : [],
-    );
-    const [node, all] = [this.context.model().self, [...known, ...lasting].slice(0, MAX_KNOWN).toSorted()];
-    if (!isSameData(all, memory.of(group)?.ports ?? []))
-      memory.set(group, {
-        ports: all,
-        node,
-        resource,
-        ofResource: ofResource.filter((port) => all.includes(port)),
-      });
-    return fresh;
+    const isAccepted = this.accepted.delete(group) && Boolean(open.listeners?.length);
+    const missed = isAccepted ? [] : open.ports.length === 0 ? open.missing : [...lost, ...silent];
+    const staying = ports.filter((port) => !open.missing.includes(port) || missed.includes(port));
+    // A resolver opens UDP ports for single questions, so those must last for two looks.
+    const lasting = open.ports.filter((port) => !/^\d{4,}\/udp/.test(port) || verdict?.ports.includes(port));
+    memory.set(group, [...new Set([...staying, ...lasting])].slice(0, MAX_KNOWN).toSorted(), open);
+    return missed.length > 0 ? wholeAtMs : this.context.machine.clock.wallMs();
   }
 
   private async tellPeers(): Promise<void> {
     const known = knownPortsOf(this.context).all();
-    const ports = Object.fromEntries(
-      Object.entries(known).flatMap(([group, one]) => (this.findings.has(group) ? [[group, one.ports]] : [])),
-    );
-    const question = { ask: "note", ports, known };
-    if (Object.keys(known).length === 0 || isSameData(question, this.told)) return;
-    this.told = question;
+    if (Object.keys(known).length === 0 || isSameData(known, this.told)) return;
+    this.told = known;
     const peers = livingPeers(this.context.handle.status());
+    const question = { ask: "note", ports: {}, known };
     const answers = await Promise.all(peers.map((name) => this.context.call(name, "reachability", question)));
     if (!answers.every(({ ok }) => ok)) this.told = undefined;
   }
@@ -262,21 +253,15 @@ class Watch implements DaemonTask {
     const due = served.toSorted((one, other) => lastMs(one) - lastMs(other)).slice(0, GROUPS_AT_ONCE);
     await Promise.all(due.map((group) => this.examine(group)));
     await this.tellPeers();
-    const awaitsPorts = (key: string, { atMs, firstMs }: Finding): boolean =>
-      atMs - firstMs < FIRST_PORTS_MS &&
-      knownPortsOf(this.context).of(key) === undefined &&
-      writtenMembers(model, key).some(({ agent }) => agent !== "ipaddr");
-    return (
-      this.findings.size < served.length ||
-      [...this.findings].some(([key, one]) => one.fault ?? awaitsPorts(key, one))
+    const isFresh = this.context.machine.clock.nowMs() - this.startedMs < FIRST_PORTS_MS;
+    const awaitsPorts = (key: string): boolean => {
+      const { of = {} } = knownPortsOf(this.context).of(key) ?? {};
+      return writtenMembers(model, key).some(({ agent, name }) => agent !== "ipaddr" && !of[name]?.length);
+    };
+    return served.some(
+      ({ key }) => !this.findings.has(key) || this.findings.get(key)?.fault || (isFresh && awaitsPorts(key)),
     );
   }
-}
-
-/** How long a port must stay open to become known. A resolver opens some for single questions, and FTP for single transfers. */
-function lastingMs(port: string, isFirst: boolean): number {
-  if (Number.parseInt(port) < 1024 || (isFirst && port.endsWith("/tcp"))) return 0;
-  return isFirst ? PAUSES_MS.doubt : PAUSES_MS.usual;
 }
 
 function isConfirmed({ verdict, atMs, fault }: Finding): boolean {

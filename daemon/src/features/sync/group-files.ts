@@ -1,10 +1,10 @@
 // The files of one group on this node: makes a version of them, replaces them by a peer's version or a kept one, and undoes an interrupted change.
+import { isSameData } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { logEvent, newEvent } from "@systole/core/events";
 import { type Logger, Mutex } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { certificateProblem } from "./certificates.js";
-import { mixed, earlierStates } from "./earlier-states.js";
 import {
   changesBetween,
   checkList,
@@ -22,30 +22,20 @@ import {
   byPath,
 } from "./file-list.js";
 import { heldBack, withFormer } from "./held-back.js";
+import { listenProblem } from "./listen-test.js";
 import { placeFiles, removeTemporaries } from "./place-files.js";
 import type { Service, ServicePrograms } from "./service-test.js";
-import { fallbackAfterEdit, stillReplaced, lostBy, saveFound, setAside } from "./set-aside.js";
+import { stillReplaced, lostBy, saveFound, setAside } from "./set-aside.js";
 import { MAX_PIECES, PIECE_BYTES, type Piece, type Cause, choiceAdvice } from "./sync-calls.js";
-import {
-  FOUND_HERE,
-  includes,
-  scopeDigest,
-  type Version,
-  type VersionStore,
-  MAX_KEPT,
-  type Served,
-} from "./version-store.js";
+import { FOUND_HERE, includes, scopeDigest, type Version, type VersionStore } from "./version-store.js";
 import { Scanner } from "./scanner.js";
 import { WatchedList } from "./watched-list.js";
 import { writtenAmong } from "./written-files.js";
 
-/** @limit Files: Earlier versions with which the last node tries to start a service. It stays stopped. */
-const LAST_RESORTS = 3;
-
 interface GroupFilesInit {
   readonly self: string;
   readonly store: VersionStore;
-  readonly programs: Pick<ServicePrograms, "run" | "trial" | "unproven" | "unloaded" | "readBy">;
+  readonly programs: Pick<ServicePrograms, "run" | "trial" | "unproven" | "listens">;
   /** Begins to restart the service if it runs here without clients. `later`: when the cluster runs it here. */
   readonly restartsSpare?: () => "now" | "later" | undefined;
   readonly log: Logger;
@@ -66,6 +56,10 @@ export interface Offer {
 export function changedNames(before: FileList, after: FileList): string {
   const staying = new Set(after.map(({ path }) => path));
   return someOf(changedPaths(before, after).map((path) => (staying.has(path) ? path : `${path} (deleted)`)));
+}
+
+function earlierFiles(changes: string): string {
+  return `the earlier files${changes && `, without the changes of ${changes}`}`;
 }
 
 /** Changes run one after the other, and throw `SYNC_REFUSED` or an error of the file system. */
@@ -133,19 +127,24 @@ export class GroupFiles {
       const { version: last, placed } = store.record;
       const [fingerprint, scope] = [fingerprintOf(files), scopeDigest(service)];
       if (cause !== "auto" && store.record.replacedEdits?.length) await store.update({ replacedEdits: [] });
-      const isSame =
-        placed === fingerprint &&
-        (cause === "auto" || (last?.fingerprint === fingerprint && !store.record.fallback));
-      if (isSame && last?.scope === scope && others.every((one) => includes(last, one))) return;
+      const isSame = placed === fingerprint && (cause === "auto" || last?.fingerprint === fingerprint);
+      const listens = await programs.listens(service);
+      if (isSame && last?.scope === scope && others.every((one) => includes(last, one))) {
+        if (isSameData(listens, store.record.listens)) return;
+        await this.expectUnchanged(service, files);
+        return store.update({ listens });
+      }
       const before = await this.versionFiles();
+      const changes = changedNames(before, files);
       const held = await heldBack(this.machine, store, service, files, { cause, self });
       const offered = withFormer(withSkipped(files, held), before, service);
       const failure =
         (await certificateProblem(this.machine, files, changesBetween(before, files).changed)) ??
-        (await programs.run("test", service));
+        (await programs.run("test", service)) ??
+        (cause === "choice" ? undefined : listenProblem(store.record.listens, listens, service.group, self));
       if (failure !== undefined)
         throw refusal(
-          `the files of ${self} fail their test and are not copied until they are corrected: ${failure}`,
+          `the files of ${self} fail their test, so a failover would serve ${last === undefined ? "the next node's own" : earlierFiles(changes)}: ${failure}`,
         );
       await store.prune();
       const snapshot = await store.save(service, offered);
@@ -156,19 +155,17 @@ export class GroupFiles {
         snapshot,
         scope,
       };
-      const changes = changedNames(before, files);
       const kept = store.keptWith(
         snapshot,
         offered,
         last === undefined ? "first version" : `changed here: ${changes}`,
       );
-      const fallback = cause === "auto" ? await fallbackAfterEdit(store, files) : undefined;
       await store.update({
         version,
         placed: fingerprint,
         kept,
         isOwn: true,
-        fallback,
+        listens,
         replacedEdits: await stillReplaced(store, files),
       });
       logEvent(log, newEvent("sync.version-made", { group: service.group, changes: changes || "none here" }));
@@ -186,7 +183,13 @@ export class GroupFiles {
         );
       if (!includes(version, store.record.version))
         throw refusal(`${self} has changes that ${from} does not have; ${choiceAdvice(group)}`);
-      const { files } = await this.fetchSnapshot(version.snapshot, fetch);
+      await store.add(
+        "the list of files",
+        version.snapshot,
+        fetched(version.snapshot, MAX_FILE_BYTES, fetch),
+      );
+      await store.prune(version.snapshot);
+      const { files } = await store.snapshot(version.snapshot);
       checkList(files, service);
       const before = await this.scan(service);
       const unowned = await this.withUnknownOwners(files);
@@ -201,9 +204,7 @@ export class GroupFiles {
       const written = isAsked ? [] : await writtenAmong(this.machine, [...lost.edits, ...lost.found]);
       const found = [...(store.record.found ?? []), ...(await saveFound(store, service, before, wanted))];
       const after = await this.replace(service, before, wanted);
-      const replacedEdits = isAsked
-        ? []
-        : [...(await stillReplaced(store, after)), ...setAside(store, written)].slice(-MAX_KEPT);
+      const replacedEdits = isAsked ? [] : setAside(store, await stillReplaced(store, after), written);
       const changes = changedNames(before, after);
       const kept = store.keptWith(version.snapshot, after, `from ${from}${changes && `: ${changes}`}`);
       await store.update({
@@ -214,7 +215,6 @@ export class GroupFiles {
         found,
         replacedEdits,
         isOwn: false,
-        fallback: undefined,
       });
       const [offered, skipped] = [byPath(files), before.filter(({ kind }) => kind === "skipped")];
       this.isIncomplete =
@@ -225,94 +225,6 @@ export class GroupFiles {
       if (changes !== "" || this.needsReload) await this.reload(service);
       if (unowned[0] !== undefined) throw refusal(unowned[0].content);
       return changes;
-    });
-  }
-
-  /** Fetches the files that have last served on a peer, for a takeover that fails with newer ones. */
-  keepServed(service: Service, served: Served, fetch: Offer["fetch"]): Promise<void> {
-    return this.inTurn(service, async () => {
-      const { scope, files } = await this.fetchSnapshot(served.snapshot, fetch);
-      checkList(files, scope);
-      await this.fetchContents(await this.store.missing(files), fetch);
-      await this.store.update({ served });
-    });
-  }
-
-  /** Notes what the service has loaded of this node's version, if it `answers`. Returns whether that is all of it. */
-  noteServed(service: Service, answers: () => Promise<boolean>): Promise<boolean> {
-    return this.inTurn(service, async () => {
-      const { store, programs } = this.init;
-      const { served, version, fallback } = store.record;
-      if (served === undefined || served.snapshot === version?.snapshot || fallback?.step !== undefined)
-        return true;
-      const files = await this.versionFiles();
-      const before = await this.filesOf(served.snapshot, service, files);
-      const unloaded = await programs.unloaded(service, changedPaths(before, files));
-      const next = mixed(files, before, unloaded, service);
-      if (unloaded.length > 0 && changedPaths(before, next).length === 0) return false;
-      if (!(await answers()) || this.isEdited(service, await this.scan(service))) return false;
-      const snapshot = (unloaded.length === 0 && version?.snapshot) || (await store.save(service, next));
-      await store.update({
-        served: { snapshot, atMs: Math.max(this.machine.clock.wallMs(), served.atMs + 1) },
-      });
-      return unloaded.length === 0;
-    });
-  }
-
-  /** Gives a resource the next of `earlierStates`. `exhausted`: none has helped, so the newest files are back. Undefined: there is none. */
-  fallBack(
-    service: Service,
-    resource: string,
-    why: string,
-    isLastResort: boolean,
-  ): Promise<"earlier" | "exhausted" | undefined> {
-    return this.inTurn(service, async () => {
-      const { store, programs, log } = this.init;
-      const { served, fallback, placed } = store.record;
-      const before = await this.scan(service);
-      const last = fallback?.step === undefined || this.isEdited(service, before) ? undefined : fallback;
-      const newest = last === undefined ? before : await this.filesOf(last.snapshot, service, before);
-      // Files that worked on another node may fail here, for example because the directory of a log is missing.
-      const versions = isLastResort
-        ? store.record.kept.filter(({ origin }) => !origin.startsWith("found here")).slice(-LAST_RESORTS - 1)
-        : [];
-      const digests = [served ?? [], versions.toReversed()].flat().map(({ snapshot }) => snapshot);
-      const earlier = await Promise.all(
-        [...new Set(digests)].map((digest) => this.filesOf(digest, service, newest)),
-      );
-      const own =
-        (
-          await programs.readBy(
-            service,
-            earlier.flatMap((files) => changedPaths(files, newest)),
-          )
-        ).get(resource) ?? [];
-      if (own.length === 0) return undefined;
-      const tried = [...new Set([...(last?.tried ?? []), ...own])];
-      const step = (last?.step ?? 0) + (tried.length === last?.tried.length ? 1 : 0);
-      const next = earlier.flatMap((files) =>
-        earlierStates(mixed(newest, files, tried, service), newest, service),
-      )[step];
-      if (next === undefined && last === undefined) return undefined;
-      await this.place(service, before, next ?? newest, last === undefined);
-      const paths = changedPaths(next ?? newest, newest);
-      const [aside] = setAside(store, paths);
-      const now = aside && { ...aside, reason: why, placed, ...last, paths: aside.paths, tried, step };
-      await store.update({
-        undo: undefined,
-        fallback: now,
-        placed: now ? fingerprintOf(await this.scan(service)) : last?.placed,
-      });
-      const { group } = service;
-      logEvent(
-        log,
-        now
-          ? newEvent("sync.fell-back", { group, reason: why })
-          : newEvent("sync.restored", { group, version: last?.number ?? 0 }),
-      );
-      // systemd must read its units again. The service is about to be restarted, so a failure does not matter.
-      await programs.run("reload", service);
-      return now ? "earlier" : "exhausted";
     });
   }
 
@@ -348,12 +260,6 @@ export class GroupFiles {
     return (await this.store.current())?.files ?? [];
   }
 
-  private async fetchSnapshot(digest: string, fetch: Offer["fetch"]): ReturnType<VersionStore["snapshot"]> {
-    await this.store.add("the list of files", digest, fetched(digest, MAX_FILE_BYTES, fetch));
-    await this.store.prune(digest);
-    return this.store.snapshot(digest);
-  }
-
   /** The entries whose owner this machine lacks, as skipped ones. */
   private async withUnknownOwners(files: FileList): Promise<FileList> {
     const accounts = await Accounts.read(this.machine.files);
@@ -384,9 +290,12 @@ export class GroupFiles {
   /** Returns the files on disk. The change is undone unless the caller clears `undo` in the same turn. */
   private async replace(service: Service, before: FileList, after: FileList): Promise<FileList> {
     const { store, programs, self, log } = this.init;
-    if (changedNames(before, after) === "") return before;
+    const changes = changedNames(before, after);
+    if (changes === "") return before;
     const failed = (reason: string): Error =>
-      refusal(`${self} keeps its files, because the new ones fail their test there: ${reason}`);
+      refusal(
+        `the new files fail their test on ${self}, so it would serve ${earlierFiles(changes)}: ${reason}`,
+      );
     const replacement = { scope: service, before, after, contents: store.contents };
     const trial = await programs.trial(service, replacement);
     if (trial.kind === "failed") throw failed(trial.reason);
@@ -399,12 +308,12 @@ export class GroupFiles {
     return this.scan(service);
   }
 
-  private async place(service: Service, before: FileList, after: FileList, keeps = true): Promise<void> {
+  private async place(service: Service, before: FileList, after: FileList): Promise<void> {
     const { store } = this;
     this.watched.forget();
     const undo = await store.save(service, before);
     await this.expectUnchanged(service, before);
-    await store.update({ undo, ...(keeps && { kept: store.keptWith(undo, before, FOUND_HERE) }) });
+    await store.update({ undo, kept: store.keptWith(undo, before, FOUND_HERE) });
     this.scanner.forget(changedPaths(before, after));
     await placeFiles(this.machine, { scope: service, before, after, contents: store.contents });
   }

@@ -47,8 +47,6 @@ export interface GroupSyncInit extends Pick<DaemonContext, "call" | "isSealed" |
   readonly keepsFiles: boolean;
   /** Adds files that the service has begun to use to the configuration. Returns whether there were any. */
   readonly includeNewPaths: () => Promise<boolean>;
-  /** Why the group does not serve here as it used to. */
-  readonly whySilent: () => Promise<string | undefined>;
   readonly peers: () => readonly { readonly name: string; readonly state: string }[];
 }
 
@@ -69,12 +67,10 @@ export class GroupSync {
   /** Of the last comparison, one for each peer. */
   private differences: readonly string[] = [];
   private restlessLooks = 0;
-  /** The fingerprint of the files whose automatic copy has last ended, well or not. */
+  /** The situation in which an automatic copy has last ended, well or not. */
   private tried: string | undefined;
   /** At the last look. */
   private hasServed = false;
-  /** When to ask next whether the service has loaded this version. */
-  private proof = { snapshot: "", pauseLooks: 0, looksLeft: 0 };
   /** The situation of the last automatic copy. A failed copy is retried with exponential backoff. */
   private last = { situation: "", pauseLooks: 0, looksLeft: 0 };
 
@@ -88,8 +84,6 @@ export class GroupSync {
     const serves = (this.hasServed = this.init.serves());
     try {
       this.files.restartIfDue();
-      if (!serves) this.proof.snapshot = "";
-      else if (service.follow) await this.noteServed(service);
       if (service.copy === "manual" || this.keepsFiles()) return;
       if (serves) return await this.watchServing(service);
       this.problem = undefined;
@@ -108,21 +102,19 @@ export class GroupSync {
     }
   }
 
-  /** Whether `watch` has yet to copy the files that have this fingerprint. */
+  /** Whether `watch` has yet to copy the files that have this fingerprint to the peers that are there now. */
   isCopying(fingerprint: string): boolean {
     const isWatched = this.init.service().copy !== "manual" && !this.keepsFiles() && this.init.serves();
-    return isWatched && fingerprint !== this.tried;
+    return isWatched && this.situationOf(fingerprint) !== this.tried;
   }
 
   /** Stands for a call of `watch` in a calm cluster, if that would only count the look. Returns whether it does. */
   skipLook(): boolean {
-    const { last, proof } = this;
     if (this.problem !== undefined) return false;
     if (!this.hasServed) return true;
-    const due = proof.snapshot === "" ? [last] : [last, proof];
     const isSeen = this.files.watched.current === this.seen && this.restlessLooks === 0;
-    if (!isSeen || due.some(({ looksLeft }) => looksLeft <= 1)) return false;
-    for (const one of due) one.looksLeft -= 1;
+    if (!isSeen || this.last.looksLeft <= 1) return false;
+    this.last.looksLeft -= 1;
     return true;
   }
 
@@ -131,14 +123,12 @@ export class GroupSync {
     from: string,
   ): Promise<unknown> {
     const { store, needsReload, isIncomplete } = this.files;
-    const { version, kept, served = null } = store.record;
-    if (question.ask === "state") return { version, kept, served, needsReload: needsReload || isIncomplete };
+    const { version, kept } = store.record;
+    if (question.ask === "state") return { version, kept, needsReload: needsReload || isIncomplete };
     if (question.ask === "take")
       return this.take(from, question.version, question.cause, question.cause !== "auto");
     if (question.ask === "send") return this.send(question.cause, question.restore, question.to);
     this.expectSealed();
-    if (question.ask === "keep")
-      return this.files.keepServed(this.init.service(), question.served, this.fetchFrom(from)).then(() => "");
     const pieces: string[] = [];
     for (const { digest, offset, bytes } of question.pieces)
       pieces.push((await store.read(digest, offset, bytes)).toString("base64"));
@@ -183,17 +173,11 @@ export class GroupSync {
     };
   }
 
-  private async noteServed(service: Service): Promise<void> {
-    const { version: { snapshot = "" } = {}, served } = this.files.store.record;
-    if (snapshot !== this.proof.snapshot) this.proof = { snapshot, pauseLooks: 1, looksLeft: 1 };
-    if (--this.proof.looksLeft > 0) return;
-    const isDone = await this.files
-      .noteServed(service, async () => (await this.init.whySilent()) === undefined)
-      .catch(() => false);
-    const pauseLooks = isDone ? MAX_IDLE_LOOKS : Math.min(MAX_IDLE_LOOKS, this.proof.pauseLooks + 1);
-    this.proof = { snapshot, pauseLooks, looksLeft: pauseLooks };
-    // The peers need it too.
-    if (served !== this.files.store.record.served) this.last.looksLeft = 0;
+  /** All that the result of an automatic copy depends on. */
+  private situationOf(fingerprint: string): string {
+    const { service, peers, isSealed, distrust } = this.init;
+    const states = peers().map(({ name, state }) => name + state);
+    return JSON.stringify([fingerprint, service(), states, isSealed(), distrust()]);
   }
 
   private keepsFiles(): boolean {
@@ -221,14 +205,7 @@ export class GroupSync {
         `nothing is copied while files keep changing (${changedNames(before, files)}); add them to \`exclude\``,
       );
     if (this.restlessLooks > 0) return;
-    const peers = this.init.peers().map(({ name, state }) => name + state);
-    const situation = JSON.stringify([
-      fingerprint,
-      service,
-      peers,
-      this.init.isSealed(),
-      this.init.distrust(),
-    ]);
+    const situation = this.situationOf(fingerprint);
     const isNew = situation !== this.last.situation;
     if (!isNew && --this.last.looksLeft > 0) return;
     const pauseLooks = Math.min(MAX_IDLE_LOOKS, isNew ? 2 : 2 * this.last.pauseLooks + 2);
@@ -236,7 +213,7 @@ export class GroupSync {
     // A configuration must not reach the peers before the certificate that it names.
     const isWaiting = !isNew && this.unproven !== undefined;
     if (service.follow === true && !isWaiting && (await this.init.includeNewPaths())) return;
-    await this.round("auto", files).finally(() => (this.tried = fingerprint));
+    await this.round("auto", files).finally(() => (this.tried = situation));
     const looksLeft = this.unproven === undefined ? MAX_IDLE_LOOKS : UNPROVEN_LOOKS;
     if (this.problem === undefined) this.last = { situation, pauseLooks: 0, looksLeft };
   }
@@ -251,9 +228,7 @@ export class GroupSync {
     const versions = new Map(
       states.flatMap((one) => (one.ok && one.value.version ? [[one.node, one.value.version]] : [])),
     );
-    const mustWait =
-      this.init.hasActiveCopies() || states.some((one) => one.ok && one.value.served === undefined);
-    const own = await this.makeNewest(cause, files, versions, { mustWait, isForOne: to !== undefined }).then(
+    const own = await this.makeNewest(cause, files, versions, to !== undefined).then(
       (reason) => ({ node: self, ok: true, reason }),
       (error: unknown) => ({ node: self, ok: false, reason: errorText(error) }),
     );
@@ -264,7 +239,6 @@ export class GroupSync {
       skipped ? { ...own, ok: false, reason: skipped } : own,
       ...(await Promise.all(offered.map((state) => this.offer(state, cause)))),
     ];
-    await Promise.all(offered.map((state) => this.offerServed(state)));
     const dead = states.filter((state) => !state.ok && state.code === "dead").map(({ node }) => node);
     const failed = results.find(({ ok, node }) => !ok && !dead.includes(node));
     // An edit during the copy is no problem: the next look copies it.
@@ -274,12 +248,12 @@ export class GroupSync {
     return results;
   }
 
-  /** Gives this node a version that includes those of all peers. Returns what it did. `mustWait`: a peer could not cope with files that do not work. */
+  /** Gives this node a version that includes those of all peers. Returns what it did. */
   private async makeNewest(
     cause: Cause,
     files: FileList,
     versions: ReadonlyMap<string, Version>,
-    { mustWait, isForOne }: Readonly<Record<"mustWait" | "isForOne", boolean>>,
+    isForOne: boolean,
   ): Promise<string> {
     const service = this.init.service();
     const all = [...versions.values()];
@@ -298,8 +272,7 @@ export class GroupSync {
       return `received newer files from ${newest[0]}: ${await this.take(...newest, "request")}`;
     }
     if (cause === "auto" && unknown.length === 0) await this.expectIntended(service, files);
-    this.unproven =
-      cause === "auto" && service.follow ? await this.whyUnproven(service, files, mustWait) : undefined;
+    this.unproven = cause === "auto" && service.follow ? await this.whyUnproven(service, files) : undefined;
     if (this.unproven !== undefined) return this.unproven;
     // The copies of a promotable group must not run with different settings, so the source loads them too.
     const isShared = service.follow === true && service.servers.some(({ spec }) => spec.promotable);
@@ -311,19 +284,11 @@ export class GroupSync {
   }
 
   /** A change that does not work here must not replace the files with which a peer could take over. */
-  private async whyUnproven(
-    service: Service,
-    files: FileList,
-    mustWait: boolean,
-  ): Promise<string | undefined> {
+  private async whyUnproven(service: Service, files: FileList): Promise<string | undefined> {
     if (this.files.isEdited(service, files) && !this.init.isSound())
       return `${service.group} does not run with those of ${this.init.self}; correct that`;
-    if (!mustWait) return undefined;
-    const unloaded = await this.files.unproven(service, files);
-    if (unloaded !== undefined) return `${unloaded}; restart it`;
-    const closed =
-      this.files.isEdited(service, files) && this.init.serves() ? await this.init.whySilent() : undefined;
-    return closed && `with those of ${this.init.self}, ${closed}; correct that`;
+    const unloaded = this.init.hasActiveCopies() ? await this.files.unproven(service, files) : undefined;
+    return unloaded && `${unloaded}; restart it`;
   }
 
   /** Throws for changes that may be copied only at an operator's request. */
@@ -394,16 +359,6 @@ export class GroupSync {
     const answer = await this.ask(node, { ask: "take", group: service.group, version, cause }, v.string());
     if (!answer.ok) return { node, ok: false, reason: answer.reason };
     return answer.value === "" ? same : { node, ok: true, reason: `updated ${answer.value}` };
-  }
-
-  /** The next round repeats it after a failure. */
-  private async offerServed(state: NodeAnswer<v.InferOutput<typeof State>>): Promise<void> {
-    const [{ served }, { group, follow }] = [this.files.store.record, this.init.service()];
-    const theirs = state.ok ? state.value.served : undefined;
-    if (!follow || served === undefined || theirs === undefined || theirs?.snapshot === served.snapshot)
-      return;
-    if (served.atMs >= (theirs?.atMs ?? 0))
-      await this.ask(state.node, { ask: "keep", group, served }, v.string());
   }
 
   private async ask<Value>(

@@ -44,7 +44,7 @@ export function syncSchema(parts: SchemaParts) {
     ),
     follow: optional(
       Flag,
-      "Follows the group's services: files that they begin to use are added to `paths`, a service that fails with the newest files gets those that have last served, and a unit that receives files loads them. `init` and `add` write it. Default: false.",
+      "Follows the group's services: files that they begin to use are added to `paths`, and a unit that receives files loads them. `init` and `add` write it. Default: false.",
     ),
     test: optional(
       Command,

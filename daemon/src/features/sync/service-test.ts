@@ -86,54 +86,31 @@ export class ServicePrograms {
    */
   async unproven(service: Service, changes: FileList): Promise<string | undefined> {
     if (service.test !== undefined || changes.length === 0) return undefined;
-    const untested = service.servers.filter(({ agent }) => this.hasNoTest(agent));
-    const paths = changes.flatMap(({ path, kind }) => (kind === "directory" ? [] : path));
-    for (const server of untested)
-      for (const path of await this.unloaded(service, paths, [server]))
-        if (!(await isWholePem(this.machine, path)))
-          return `${server.spec.name} has not been started with ${path} as it is, and has no test for it`;
+    for (const { agent: name, spec } of service.servers.filter(({ agent }) => this.hasNoTest(agent))) {
+      const [agent, signal] = [this.agentOf(name), timeLimit(this.machine.clock, COMMAND_MS, this.signal)];
+      const loadedAtMs = (await agent?.loadedAtMs?.(spec, signal)) ?? 0;
+      const { configuration = [] } = (await agent?.needs?.(spec, signal)) ?? {};
+      for (const { path, kind } of changes) {
+        if (kind === "directory" || !configuration.some((root) => isWithin(path, root))) continue;
+        if (
+          (await changedAtMs(this.machine.files, path)) > loadedAtMs &&
+          !(await isWholePem(this.machine, path))
+        )
+          return `${spec.name} has not been started with ${path} as it is, and has no test for it`;
+      }
+    }
     return undefined;
   }
 
-  /** Those of the changed `paths` that a service has not loaded as they are now. */
-  async unloaded(
-    service: Service,
-    paths: readonly string[],
-    servers = service.servers,
-  ): Promise<readonly string[]> {
-    const found = new Set<string>();
-    const read = await this.readBy(service, paths);
-    for (const { agent: name, spec } of servers.filter((one) => read.get(one.spec.name)?.length)) {
-      const [agent, signal] = [this.agentOf(name), timeLimit(this.machine.clock, COMMAND_MS, this.signal)];
-      const loadedAtMs =
-        (await agent?.loadedAtMs?.(spec, signal)) ??
-        ((await agent?.isOutdated?.(spec, signal)) ? 0 : Infinity);
-      for (const path of read.get(spec.name) ?? [])
-        if ((await changedAtMs(this.machine.files, path)) > loadedAtMs) found.add(path);
+  /** Where the files on disk tell the services to listen. A service whose agent cannot tell is left out. */
+  async listens({ servers }: Service): Promise<Record<string, string[]>> {
+    const found: Record<string, string[]> = {};
+    for (const { agent, spec } of servers) {
+      const signal = timeLimit(this.machine.clock, COMMAND_MS, this.signal);
+      const addresses = await this.agentOf(agent)?.listensOn?.(spec, signal);
+      if (addresses) found[spec.name] = [...addresses];
     }
-    return [...found];
-  }
-
-  /** By resource: those of the `paths` that it loads. One in /etc that no agent names, as after its deletion, may belong to any. */
-  async readBy(
-    { servers }: Service,
-    paths: readonly string[],
-  ): Promise<ReadonlyMap<string, readonly string[]>> {
-    const read = new Map<string, readonly string[]>();
-    for (const { agent, spec } of paths.length === 0 ? [] : servers) {
-      const needs = await this.agentOf(agent)?.needs?.(
-        spec,
-        timeLimit(this.machine.clock, COMMAND_MS, this.signal),
-      );
-      const roots = needs?.configuration ?? [`/etc/${agent}`];
-      read.set(
-        spec.name,
-        paths.filter((path) => roots.some((root) => isWithin(path, root))),
-      );
-    }
-    const named = new Set([...read.values()].flat());
-    const others = paths.filter((path) => !named.has(path) && isWithin(path, "/etc"));
-    return new Map([...read].map(([name, own]) => [name, [...own, ...others]]));
+    return found;
   }
 
   /** Such an agent is not asked to test files, and the program under `reload` replaces its own. */

@@ -1,4 +1,4 @@
-// Accounts for the files that a copy or a fallback takes out of force, so that none goes unnoticed.
+// Accounts for the files that a copy takes out of force, so that none goes unnoticed.
 import { type Scope, type FileList, fingerprintOf, changedPaths, isInScope } from "./file-list.js";
 import { isWithin } from "./settings.js";
 import { type StoreRecord, type VersionStore, scopeDigest } from "./version-store.js";
@@ -48,11 +48,20 @@ export async function saveFound(
       ];
 }
 
-/** Called right after a replacement, when the last kept version has the former files. */
-export function setAside({ record }: VersionStore, paths: readonly string[]): readonly Aside[] {
-  return paths.length === 0
-    ? []
-    : record.kept.slice(-1).map(({ number, snapshot }) => ({ number, snapshot, paths: [...paths] }));
+/**
+ * Adds the edits at `paths` to the `earlier` ones. Called right after a replacement, when the last kept version has the former files. Only a later edit
+ * of the same file supersedes one, so the number of files bounds the list.
+ */
+export function setAside(
+  { record }: VersionStore,
+  earlier: readonly Aside[],
+  paths: readonly string[],
+): Aside[] {
+  const again = new Set(paths);
+  return [
+    ...earlier.map((aside) => ({ ...aside, paths: aside.paths.filter((path) => !again.has(path)) })),
+    ...record.kept.slice(-1).map(({ number, snapshot }) => ({ number, snapshot, paths: [...paths] })),
+  ].filter((aside) => aside.paths.length > 0);
 }
 
 /** Without the edits that `files` have again. */
@@ -63,16 +72,4 @@ export async function stillReplaced(store: VersionStore, files: FileList): Promi
     left.push({ ...aside, paths: aside.paths.filter((path) => differing.has(path)) });
   }
   return left.filter(({ paths }) => paths.length > 0);
-}
-
-/** An operator has seen to the paths that are no longer as they have last served. */
-export async function fallbackAfterEdit(
-  store: VersionStore,
-  files: FileList,
-): Promise<StoreRecord["fallback"]> {
-  const { fallback, served } = store.record;
-  if (fallback === undefined || served === undefined) return undefined;
-  const edited = new Set(changedPaths((await store.snapshot(served.snapshot)).files, files));
-  const paths = fallback.paths.filter((path) => !edited.has(path));
-  return paths.length === 0 ? undefined : { ...fallback, paths, step: undefined };
 }

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { NodeAnswer } from "../../node/control/call-answers.js";
 import { Count, Digest, FileList, refusal } from "./file-list.js";
-import { Kept, Version, Served } from "./version-store.js";
+import { Kept, Version } from "./version-store.js";
 
 /** How long a node waits for a peer to fetch and test a version. The peer goes on afterwards. */
 export const COPY_MS = 600_000;
@@ -46,8 +46,6 @@ export const Question = v.variant("ask", [
     version: Version,
     cause: v.picklist(["auto", "request", "choice"]),
   }),
-  /** The called node fetches these files from the caller, and keeps them for a fallback. */
-  v.object({ ask: v.literal("keep"), group, served: Served }),
   /** The called node copies its files to all others, after it has put the kept version `restore` in place. */
   v.object({
     ask: v.literal("send"),
@@ -84,8 +82,6 @@ export const State = v.object({
   version: v.optional(Version),
   kept: v.array(Kept),
   needsReload: v.boolean(),
-  /** Absent: the node has release 1.1 or earlier, and cannot fall back. */
-  served: v.optional(v.nullable(Served)),
 });
 
 /** What a copy did on each node. */

@@ -14,9 +14,8 @@ import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { ExpiredCertificates } from "../../node/status/expired-certificates.js";
 import type { Alert } from "../../node/status/status-schema.js";
-import { loadSilences } from "../reachability/index.js";
+import { holdPlannedMoves } from "./await-copy.js";
 import { MAX_SHOWN_BYTES, PEM_NAME, shownOf } from "./certificates.js";
-import { Fallback } from "./fallback.js";
 import {
   byPath,
   digestOf,
@@ -36,7 +35,7 @@ import { copyable, needsOf } from "./service-needs.js";
 import { serviceOf, ServicePrograms, type Service, type AgentOf } from "./service-test.js";
 import { isWithin, KEEPS_FILES, overlaps } from "./settings.js";
 import { Question, type Groups, type FileContents } from "./sync-calls.js";
-import { VersionStore } from "./version-store.js";
+import { storeName, VersionStore } from "./version-store.js";
 import { Scanner } from "./scanner.js";
 
 /** The pause between two scans of a group's files grows with their number, so that scanning takes a small share of a processor. */
@@ -73,7 +72,6 @@ class SyncTask implements DaemonTask {
   /** By group, between two scans: begins the next one. */
   private readonly nextScans = new Map<string, () => void>();
   private readonly scanner: Scanner;
-  private readonly fallback: Fallback;
   private readonly stores = new Map<string, VersionStore>();
   private readonly endListening: () => void;
 
@@ -86,11 +84,7 @@ class SyncTask implements DaemonTask {
       this.agentOf,
       context.model,
     );
-    this.fallback = new Fallback(
-      context,
-      (group) => this.serviceOf(group),
-      async (group) => (await this.syncOf(group)).files,
-    );
+    holdPlannedMoves(context, (group) => this.sourceOf(group));
     context.handle.problemSources.add(() => this.alerts());
     // Changes that the first scan after a takeover finds count as made on a standby, so that scan must not wait.
     this.endListening = context.events.listen((entry) => {
@@ -105,25 +99,15 @@ class SyncTask implements DaemonTask {
     return (this.context.model().sync ?? []).flatMap(({ group }) => {
       const reason = this.problems.get(group)?.();
       const failed = reason === undefined ? [] : [newAlert("files-not-copied", [group], { group, reason })];
-      const { fallback, replacedEdits = [] } = this.stores.get(group)?.record ?? {};
-      const fieldsOf = (paths: readonly string[], version: number) => ({
-        group,
-        node: this.context.model().self,
-        paths: someOf(paths),
-        version,
-      });
-      const fellBack = fallback
-        ? [
-            newAlert("files-fell-back", [group], {
-              ...fieldsOf(fallback.paths, fallback.number),
-              reason: fallback.reason,
-            }),
-          ]
-        : [];
-      const replaced = replacedEdits.map(({ paths, number }) =>
-        newAlert("edits-replaced", [group, `${number}`], fieldsOf(paths, number)),
+      const replaced = (this.stores.get(group)?.record.replacedEdits ?? []).map(({ paths, number }) =>
+        newAlert("edits-replaced", [group, `${number}`], {
+          group,
+          node: this.context.model().self,
+          paths: someOf(paths),
+          version: number,
+        }),
       );
-      return [...failed, ...fellBack, ...replaced, ...(this.found.get(group) ?? [])];
+      return [...failed, ...replaced, ...(this.found.get(group) ?? [])];
     });
   }
 
@@ -135,7 +119,6 @@ class SyncTask implements DaemonTask {
   async stop(): Promise<void> {
     this.stopping.abort();
     this.endListening();
-    this.fallback.stop();
     for (const timer of this.timers.values()) timer?.();
     await Promise.allSettled([...this.groups.values()].map(async (sync) => (await sync).files.idle()));
   }
@@ -149,9 +132,12 @@ class SyncTask implements DaemonTask {
         ? this.scanner.follow(paths, signal)
         : this.list(group, signal, isSyncedOnly));
       const [sync, fingerprint] = [await this.groups.get(group ?? ""), fingerprintOf(files)];
+      const isCopying = isSyncedOnly && sync?.isCopying(fingerprint);
+      // The caller may be waiting for that copy.
+      if (isCopying && unless === fingerprint) this.nextScans.get(group ?? "")?.();
       return {
         problem: sync?.problem,
-        ...(isSyncedOnly && sync?.isCopying(fingerprint) && { isCopying: true }),
+        ...(isCopying && { isCopying }),
         ...(fingerprint !== unless && { files }),
       };
     }
@@ -213,8 +199,8 @@ class SyncTask implements DaemonTask {
       this.comparedAtMs.set(group, this.context.machine.clock.nowMs());
     }
     const { difference: paths, problem, unproven } = sync;
-    // A copy that has failed is a problem already, and so is a fallback.
-    if (paths === undefined || problem !== undefined || sync.files.store.record.fallback) return [];
+    // A copy that has failed is a problem already.
+    if (paths === undefined || problem !== undefined) return [];
     const remedy =
       unproven === undefined
         ? `\`systole sync ${group} --from NODE\` copies those of one node`
@@ -240,8 +226,10 @@ class SyncTask implements DaemonTask {
   private async open(group: string): Promise<GroupSync> {
     const { model, directories, handle, log, call, isSealed } = this.context;
     const { self } = model();
-    const name = `${group.replaceAll(/[^\w-]/g, "_").slice(0, 64)}-${digestOf(group).slice(0, 8)}`;
-    const store = await VersionStore.open(this.context.machine, join(directories.state, "sync", name));
+    const store = await VersionStore.open(
+      this.context.machine,
+      join(directories.state, "sync", storeName(group)),
+    );
     this.stores.set(group, store);
     const { signal } = this.stopping;
     const files = new GroupFiles(this.context.machine, {
@@ -278,15 +266,11 @@ class SyncTask implements DaemonTask {
       isSound: () => this.isSound(group),
       hasActiveCopies: () =>
         model().placement?.groups.some((one) => one.name === group && (one.clone ?? one.promotable)) === true,
-      whySilent: async () => {
-        const silence = await (await loadSilences()).silencesOf(this.context).look(group);
-        return silence === "waits" ? `${group} is not started` : silence?.reason;
-      },
       includeNewPaths: () => includeNewPaths(service(), active(), this.context, signal),
     });
   }
 
-  /** It does not wait, because the start may need the files for a fallback. */
+  /** It does not wait for the restart. */
   private restartSpare(group: string): "now" | "later" | undefined {
     const { handle, model } = this.context;
     const [name, node] = [everywhereOf(group), model().self];

@@ -56,8 +56,7 @@ async function pair(keeping = "") {
       programs: {
         run: async (step) => (world.failing === `${step} on ${self}` ? "no" : undefined),
         unproven: async () => (world.failing === `load on ${self}` ? "not loaded" : undefined),
-        readBy: async () => new Map(),
-        unloaded: async () => [],
+        listens: async () => ({}),
         trial: async () => ({ kind: "impossible", reason: "no mounts" }),
       },
     });
@@ -70,7 +69,6 @@ async function pair(keeping = "") {
       keepsFiles: world.keeping === self,
       isSound: () => true,
       hasActiveCopies: () => true,
-      whySilent: async () => (world.failing === `listen on ${self}` ? "it is closed" : undefined),
       includeNewPaths: async () => false,
       isSealed: () => true,
       distrust: () => (world.distrustful === self ? "If it is safe, allow it" : undefined),
@@ -203,19 +201,16 @@ describe("copies between two nodes", () => {
     expect([await watch("alpha"), read("bravo", "certificate")]).toEqual([undefined, "renewed"]);
   });
 
-  it.each(["load", "listen"])(
-    "for a clone are made with an edit that fails to %s only without `follow`",
-    async (step) => {
-      const { world, watch } = await pair();
-      world.failing = `${step} on alpha`;
-      write("alpha", "page", "copied");
-      await watch("alpha");
-      service = { ...service, follow: true };
-      write("alpha", "page", "kept here");
-      await watch("alpha");
-      expect(read("bravo")).toBe("copied");
-    },
-  );
+  it("for a clone are made with an edit that is not loaded only without `follow`", async () => {
+    const { world, watch } = await pair();
+    world.failing = "load on alpha";
+    write("alpha", "page", "copied");
+    await watch("alpha");
+    service = { ...service, follow: true };
+    write("alpha", "page", "kept here");
+    await watch("alpha");
+    expect(read("bravo")).toBe("copied");
+  });
 
   it("for a clone wait until the service has loaded a change, unless an operator asks", async () => {
     service = { ...service, follow: true };
@@ -294,7 +289,7 @@ describe("copies between two nodes", () => {
     const { world, on, watch } = await pair();
     write("alpha", "page", "two");
     world.failing = "test on bravo";
-    expect(await watch("alpha")).toContain("bravo keeps its files");
+    expect(await watch("alpha")).toContain("fail their test on bravo, so it would serve the earlier files");
     expect(read("bravo")).toBe("one");
     world.failing = "reload on bravo";
     await watch("alpha");

@@ -20,7 +20,7 @@ import {
   templateAt,
 } from "./file-list.js";
 
-/** @limit Files: Versions that are kept. The oldest is deleted. */
+/** @limit Files: Versions that are kept. The oldest is deleted, unless it has edits that a copy has replaced. */
 export const MAX_KEPT = 10;
 const RECORD = "versions";
 /** The `origin` of files that a copy has replaced. */
@@ -59,10 +59,6 @@ export const Kept = v.object({
 });
 export type Kept = v.InferOutput<typeof Kept>;
 
-/** The files as the service has last loaded them and answered. Of two, the one with the later time counts. */
-export const Served = v.object({ snapshot: Digest, atMs: v.number() });
-export type Served = v.InferOutput<typeof Served>;
-
 /** Changes that are in force no more, until an operator has seen to them. The kept version `number` has them. */
 const SetAside = v.object({ number: Count, snapshot: Digest, paths: v.array(v.string()) });
 
@@ -77,22 +73,21 @@ const StoreRecord = v.object({
   kept: v.array(Kept),
   /** This node has made `version`. */
   isOwn: v.optional(v.boolean()),
-  served: v.optional(Served),
-  /** `step` counts the earlier states of the paths that were `tried`, and is absent once the files were edited. `placed`: its value before. */
-  fallback: v.optional(
-    v.object({
-      ...SetAside.entries,
-      reason: v.string(),
-      tried: v.array(v.string()),
-      step: v.optional(Count),
-      placed: v.optional(Digest),
-    }),
-  ),
+  /** By resource: where the files told it to listen when this node last found them equal to `version`. */
+  listens: v.optional(v.record(v.string(), v.array(v.string()))),
   replacedEdits: v.optional(v.array(SetAside)),
   /** Snapshots of what the first copy of a path has replaced, for `systole leave`. */
   found: v.optional(v.array(Digest)),
 });
 export type StoreRecord = v.InferOutput<typeof StoreRecord>;
+
+/** Release 1.2 also stored a `fallback`: changes that it had taken back by itself. They are still in force on no node. */
+const SavedRecord = v.pipe(
+  v.object({ ...StoreRecord.entries, fallback: v.optional(SetAside) }),
+  v.transform(({ fallback, ...record }): StoreRecord =>
+    fallback ? { ...record, replacedEdits: [...(record.replacedEdits ?? []), fallback] } : record,
+  ),
+);
 
 /** Compares version vectors: whether `one` is `other` or descends from it. */
 export function includes(one: Version | undefined, other: Version | undefined): boolean {
@@ -101,6 +96,11 @@ export function includes(one: Version | undefined, other: Version | undefined): 
 
 export function scopeDigest({ paths, exclude }: Scope): string {
   return digestOf(JSON.stringify([paths, exclude]));
+}
+
+/** The name of the directory of a group's store. */
+export function storeName(group: string): string {
+  return `${group.replaceAll(/[^\w-]/g, "_").slice(0, 64)}-${digestOf(group).slice(0, 8)}`;
 }
 
 /** Not safe for concurrent changes; the caller serialises them. */
@@ -117,7 +117,7 @@ export class VersionStore {
     await machine.files.makeDirectory(contents, 0o700);
     const records = storeIn(machine.files, directory);
     const bytes = await records.read(RECORD);
-    const record = bytes && v.parse(StoreRecord, JSON.parse(Buffer.from(bytes).toString()));
+    const record = bytes && v.parse(SavedRecord, JSON.parse(Buffer.from(bytes).toString()));
     return new VersionStore(
       machine,
       contents,
@@ -128,9 +128,6 @@ export class VersionStore {
 
   async update(change: Partial<StoreRecord>): Promise<void> {
     const record = { ...this.record, ...change };
-    // Until more is known, the first version stands for the one that has served.
-    const first = this.record.version ?? record.version;
-    record.served ??= first && { snapshot: first.snapshot, atMs: 0 };
     // The contents must survive a power failure before the record that names them does.
     await flushDirectory(this.machine.files, this.contents);
     await this.records.write(RECORD, Buffer.from(JSON.stringify(record)));
@@ -205,27 +202,25 @@ export class VersionStore {
 
   /** The kept versions with one more, unless it equals the last. */
   keptWith(snapshot: string, files: FileList, origin: string): Kept[] {
-    const { kept, fallback, replacedEdits = [] } = this.record;
+    const { kept, replacedEdits = [] } = this.record;
     const [last, fingerprint] = [kept.at(-1), fingerprintOf(files)];
     if (last?.fingerprint === fingerprint) return kept;
     const number = (last?.number ?? 0) + 1;
     return [...kept, { number, atMs: this.machine.clock.wallMs(), origin, fingerprint, snapshot }].filter(
       (one, at, all) =>
-        at >= all.length - MAX_KEPT ||
-        [fallback, ...replacedEdits].some((aside) => aside?.number === one.number),
+        at >= all.length - MAX_KEPT || replacedEdits.some((aside) => aside.number === one.number),
     );
   }
 
   /** Removes the contents that neither the record nor the snapshot `spared` needs. */
   async prune(spared?: string): Promise<void> {
-    const { kept, version, undo, served, found = [] } = this.record;
+    const { kept, version, undo, found = [] } = this.record;
     const needed = new Set<string>();
     for (const digest of new Set([
       ...kept.map(({ snapshot }) => snapshot),
       version?.snapshot,
       undo,
       spared,
-      served?.snapshot,
       ...found,
     ])) {
       if (digest === undefined) continue;

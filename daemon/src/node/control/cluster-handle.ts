@@ -53,6 +53,8 @@ export interface ClusterHandle {
   readonly problemSources: Set<(status: ClusterStatus) => readonly Alert[]>;
   /** A request that may move a group, also a stop, waits for each of these. They never reject. */
   readonly beforeMoves: Set<(request: OperatorRequest, hasObstacles: boolean) => Promise<void>>;
+  /** This node prepares a resource for a planned move after each of these. They never reject. */
+  readonly beforeHandovers: Set<(resource: string) => Promise<void>>;
   /** The results of the operations of services pass through each of these. One that rejects changes nothing. */
   readonly reviews: Set<Review>;
   /** As `Cluster.setObstacles`. */

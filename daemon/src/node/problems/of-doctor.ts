@@ -74,7 +74,7 @@ export const DOCTOR_PROBLEMS = {
   },
   "files-untried": {
     text: "the files of {resource} have changed since it has loaded them, and it has no test for them",
-    matters: "if they have an error, a takeover takes longer, and goes back to the earlier files",
+    matters: "all nodes get these files, so if they have an error, no node can take over",
     advice:
       "run `systole restart {resource}` when it suits you, or name a `test` under `sync` (docs/sync.md)",
     meaning: "It is a warning, and changes no exit code.",

@@ -252,13 +252,6 @@ export const STATUS_PROBLEMS = {
     advice: "remove that cause, and run `systole sync {group}`; `systole diff {group}` shows the differences",
     permitsUpdate: true,
   },
-  "files-fell-back": {
-    text: "{node} has gone back to earlier files of {group}, without the changes of {paths}, because {reason}",
-    matters: "these changes are not in force",
-    advice:
-      "make them again on {node}, correctly; or there, `systole sync {group} --restore {version}` brings them back, and `systole sync {group} --from {node}` gives them up",
-    permitsUpdate: true,
-  },
   "edits-replaced": {
     text: "the sync of {group} has replaced files that were written on {node}: {paths}",
     matters: "these edits are in force on no node",
@@ -315,7 +308,9 @@ export const STATUS_PROBLEMS = {
   "group-listens-otherwise": {
     text: "{group} does not listen on {ports} on {node}, as it did on {former}",
     matters: "clients of that port get no answer",
-    advice: "{advice}",
+    advice:
+      "check the service, container or firewall rule that had the port; if you have removed one of these, run `systole cleanup {group}`",
+    meaning: "A service that is reloaded or restarted with other ports does not cause it.",
     subject: "group",
     permitsUpdate: true,
   },

@@ -37,6 +37,7 @@ function edited(name: string, text: string): ReturnType<Reloads["requests"]> {
     access: { watch: () => () => undefined, send: () => undefined },
     problemSources: new Set(),
     beforeMoves: new Set(),
+    beforeHandovers: new Set(),
     reviews: new Set(),
     onRecord: () => undefined,
     onExpelled: () => undefined,

@@ -34,6 +34,8 @@ export interface ProxySetup {
   readonly files: readonly string[];
   /** As `ResourceAgent.directories`. */
   readonly directories: readonly string[];
+  /** As `ResourceAgent.listensOn`. */
+  readonly listensOn?: readonly string[];
   /** A file for the agent's own use, beside the pid file. */
   readonly notePath: string;
   /** A check loads files that have changed. Otherwise it only logs that they have. */
@@ -217,6 +219,11 @@ export abstract class ProxyAgent<
   async directories(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
     const setup = await this.locate(resource, signal, false);
     return "ok" in setup ? [] : setup.directories;
+  }
+
+  async listensOn(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[] | undefined> {
+    const setup = await this.locate(resource, signal, false);
+    return "ok" in setup ? undefined : setup.listensOn;
   }
 
   async test(resource: ResourceSpec, signal: AbortSignal): Promise<string | undefined> {

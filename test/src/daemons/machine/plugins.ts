@@ -151,6 +151,11 @@ function serviceAgent(
       return calls.exists(loaded) && calls.text(loaded) !== textBelow(calls, folderOf(spec));
     },
     test: async (spec) => configurationProblem(calls, folderOf(spec)),
+    async listensOn(spec) {
+      const text = textBelow(calls, folderOf(spec));
+      if (!isNginx || text.includes("fault=nowhere")) return isNginx ? [] : undefined;
+      return [text.includes("loopback") ? "127.0.0.1:80" : "80"];
+    },
     // As with systemd, a reload waits for the end of a start.
     async reload(spec) {
       await systemd.units.get(unitOf(spec))?.started;

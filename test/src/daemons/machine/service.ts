@@ -1,5 +1,6 @@
 // A simulated service, such as nginx. It reads the files in /etc/NAME, refuses one with the word `broken`, and listens on a port.
 // Only a start finds `fault=refuses`, `fault=ends`, `fault=silent` and `fault=slow`, `loopback` and `port=N`. SIGUSR1 closes the port.
+// With `fault=nowhere` the files of nginx name no port.
 import type { BlockingFiles } from "@systole/core/files";
 import type { Program } from "./process.js";
 
