@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { expectNoLoss } from "./client.js";
 import { CONF, joined, sharedKey, STATE, withFiles } from "./clusters.js";
 import type { SimulatedMachine as Machine } from "./machine/machine.js";
+import { filesBelow } from "./machine/service.js";
 import { fileOf, isolate, join, nodesOn, set, textOf, when } from "./operator.js";
 import { ask, DONE, refused } from "./results.js";
 import { ADDRESS } from "./simulated-daemons.js";
@@ -12,9 +13,19 @@ const withSites = (count: number) => joined(count, (one) => one.write(CONF, one.
 /** `site`: the node whose configuration of nginx the machine has afterwards. */
 async function leave(one: Machine, site: string, options = ""): Promise<void> {
   expect(await ask(one, `leave ${options}`)).toMatchObject(DONE);
-  const state = one.files.list(STATE).filter((name) => !/^(journal|generation|systole\.log)/.test(name));
+  const state = one.files
+    .list(STATE)
+    .filter((name) => !/^(journal|generation|saved-|systole\.log)/.test(name));
   expect([one.files.list("/etc/ha.d"), state, one.read(CONF)]).toEqual([[], [], site]);
   await when(one, () => one.daemon === undefined);
+}
+
+/** The texts of nginx's configuration that `leave` has saved. */
+function savedSites(one: Machine) {
+  const paths = filesBelow(one.files, STATE).filter(
+    (path) => path.includes("/saved-") && path.endsWith(CONF),
+  );
+  return paths.map((path) => one.read(path));
 }
 
 it("refuses if the others would lose the quorum, or nobody can take over", async () => {
@@ -33,6 +44,7 @@ it("hands over without a lost request and gives the files back, and needs --forc
   await alpha.must("move web charlie");
   expectNoLoss(cluster);
   await leave(charlie, "charlie");
+  expect(charlie.files.list(STATE).join()).not.toContain("saved-");
   expect(await nodesOn(bravo)).toBe("alpha,bravo");
   expect(textOf(bravo, "/etc/ha.d/keys/revoked")).toContain("charlie");
   await join(charlie, alpha, "--replace-files");
@@ -43,6 +55,29 @@ it("hands over without a lost request and gives the files back, and needs --forc
   await leave(charlie, "alpha", "--force --keep-files");
   mend();
   await alpha.must("node delete charlie");
+});
+
+it("keeps the site on the last living node, and saves its own, earlier versions and the configuration", async () => {
+  const { cluster, alpha, bravo, allHave, servedBy } = await withSites(2);
+  alpha.write(CONF, "newest");
+  await allHave("newest", CONF);
+  alpha.cutPower();
+  await servedBy("bravo");
+  await cluster.pass(5000);
+  await leave(bravo, "newest", "--force --yes");
+  expect(savedSites(bravo).toSorted()).toEqual(["alpha", "bravo"]);
+  expect(filesBelow(bravo.files, STATE).join()).toMatch(/saved-\w+\/etc\/ha\.d\/systole\.yaml/);
+});
+
+it.each([
+  ["no daemon can ask the peers", "stop", "--force"],
+  ["no peer has it", "status", ""],
+])("saves the site that it takes out of force if %s", async (_, line, options) => {
+  const { bravo } = await withSites(2);
+  bravo.write(CONF, "only here");
+  await bravo.must(line);
+  await leave(bravo, "bravo", options);
+  expect(savedSites(bravo)).toContain("only here");
 });
 
 it("names the copied files that stay", async () => {

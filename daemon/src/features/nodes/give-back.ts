@@ -1,5 +1,5 @@
 // Undoes `init` and `join` on a machine whose daemon has stopped for good: the counterpart of new-node.ts. Each step can be repeated.
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import type { ClusterModel } from "@systole/core";
 import type { Files } from "@systole/core/files";
 import { errorText, writtenName } from "@systole/core/ports";
@@ -23,7 +23,20 @@ export interface GiveBackOptions extends NodeDirectories {
   readonly keepFiles?: boolean;
 }
 
-export async function giveBack(machine: Machine, node: NewNode, options: GiveBackOptions): Promise<void> {
+/** What is known of the peers. */
+export interface Peers {
+  /** The groups whose files one of them has. */
+  readonly onPeers: readonly string[];
+  /** The daemon has reached none of them, so they may be lost for good. */
+  readonly areUnreachable: boolean;
+}
+
+export async function giveBack(
+  machine: Machine,
+  node: NewNode,
+  options: GiveBackOptions,
+  { onPeers, areUnreachable }: Peers,
+): Promise<void> {
   const { haDir, stateDir, keepFiles = false } = options;
   const { model } = await readConfig(machine, { haDirectory: haDir });
   const isLast = model?.nodes.length === 1;
@@ -36,17 +49,27 @@ export async function giveBack(machine: Machine, node: NewNode, options: GiveBac
     isLast || (model !== undefined && !hasDisk(model)),
   );
   const services = model === undefined ? [] : [...(await managedIn(machine, model))];
+  const { restoreFoundFiles, saveLastCopies } = await loadFoundFiles();
+  const keepsFiles = keepFiles || isLast || areUnreachable;
+  const saved = join(
+    stateDir,
+    `saved-${new Date(machine.clock.wallMs()).toISOString().replaceAll(/[-:]|\..*/g, "")}`,
+  );
+  if (areUnreachable && !isLast) await saveConfiguration(machine, resolve(haDir), saved);
   // The restored files may be those of a cluster that had deleted this machine before it joined again.
   do {
-    // The last node has the only copy of the service's files.
-    if (!keepFiles && !isLast)
-      for (const line of await (await loadFoundFiles()).restoreFoundFiles(machine, stateDir)) node.say(line);
+    await saveLastCopies(machine, stateDir, saved, { keepsFiles, onPeers });
+    if (!keepsFiles) for (const line of await restoreFoundFiles(machine, stateDir)) node.say(line);
     await node.release(services.splice(0), { hasLatestData: isLast, starts: isLast });
     await deleteConfiguration(machine, resolve(haDir));
     await node.clearState();
     await restoreFormer(machine.files, node, [stateDir, haDir]);
   } while (new NewcomerFile(machine.files, stateDir).exists());
   node.say("deleted the configuration, keys and state of the cluster; its journal and logs stay");
+  if (machine.files.blocking.exists(saved))
+    node.say(
+      `saved the files that may exist nowhere else in ${saved}; they may include keys, so delete it when you no longer need them`,
+    );
   for (const unit of units)
     node.say(
       await node.systemctl("start", [unit]).then(
@@ -84,13 +107,25 @@ async function enableUnits(
   return enabled;
 }
 
-/** With the secret files that it names in its own directory. */
-async function deleteConfiguration(machine: Machine, haDir: string): Promise<void> {
+/** The secret files that systole.yaml names in its own directory. */
+async function secretsIn(machine: Machine, haDir: string): Promise<readonly string[]> {
   const text = await machine.files.read(join(haDir, "systole.yaml")).then(
     (bytes) => decode(bytes).text,
     () => "",
   );
-  const secrets = Object.keys(await filesOf(machine, text, haDir));
+  return Object.keys(await filesOf(machine, text, haDir));
+}
+
+async function saveConfiguration(machine: Machine, haDir: string, directory: string): Promise<void> {
+  for (const name of ["systole.yaml", ...(await secretsIn(machine, haDir))]) {
+    const path = join(directory, haDir, name);
+    await machine.files.makeDirectory(dirname(path), 0o700);
+    await machine.files.replace(path, await machine.files.read(join(haDir, name)), { mode: 0o600 });
+  }
+}
+
+async function deleteConfiguration(machine: Machine, haDir: string): Promise<void> {
+  const secrets = await secretsIn(machine, haDir);
   for (const name of [
     ...secrets.flatMap((one) => [`${one}.former`, one]),
     "keys",

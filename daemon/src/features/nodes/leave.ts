@@ -16,6 +16,7 @@ import { takenUnits } from "../../node/host/taken-units.js";
 import { askCosts } from "../../node/peers/ask-forecast.js";
 import { isCollision } from "../../node/reconfigure/joint-check.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import { loadFoundFiles } from "../sync/index.js";
 import { copiesOf, isIndispensable } from "./copies.js";
 import { statusOf } from "./edit-members.js";
 import { giveBack, type GiveBackOptions } from "./give-back.js";
@@ -56,11 +57,15 @@ export function leave(machine: Machine, options: LeaveOptions, shown: Terminal):
     const question = questionFor(status, await takenUnits(machine.files, stateDir));
     if ((await confirmation(machine, options, false)(question)) !== true)
       throw new Error("cancelled; nothing was changed");
+    const peers = {
+      onPeers: status ? await (await loadFoundFiles()).groupsOnPeers(machine, runDir, status.node) : [],
+      areUnreachable: status !== undefined && heardPeers(status).length === 0,
+    };
     const told =
       status === undefined ? STILL_LISTED : await resign(machine, resignation, status, options, terminal);
     try {
       await stopForGood(machine, node, options, terminal);
-      await untilInterrupted(machine, () => giveBack(machine, node, options), STOP_OR_HANGUP);
+      await untilInterrupted(machine, () => giveBack(machine, node, options, peers), STOP_OR_HANGUP);
     } catch (error) {
       throw unknownOutcome(`${errorText(error)}; correct that, and run \`systole leave\` again`);
     }

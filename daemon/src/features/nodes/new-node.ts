@@ -40,7 +40,7 @@ const PAGE_UNIT = "systole-web.service";
 const STEP_MS = 180_000;
 const LOOK_EVERY_MS = 100;
 /** What a machine keeps when it joins another cluster. */
-const KEPT_STATE = /^(journal|generation|former-|systole\.log|taken-units)/;
+const KEPT_STATE = /^(journal|generation|former-|saved-|systole\.log|taken-units)/;
 const AGREED_FILES = ["systole.yaml.agreed", "quorum.agreed"];
 
 export class NewNode {
