@@ -36,7 +36,7 @@ it("`join` asks for written files but not for those of a package, and `leave` gi
 it("`add` asks for the files and the running service of another node, and serves with the data of its own", async () => {
   const { alpha, bravo, cluster } = await joined(2);
   for (const one of [alpha, bravo]) await runShop(one);
-  const line = "add --address 192.0.2.29 --service systemd:shop --yes";
+  const line = "add --address 192.0.2.29 --service systemd:shop --leave-data --yes";
   expect(await alpha.systole(`${line} --replace-files`)).toMatchObject(
     refusal("runs on bravo with data in /var/lib/shop"),
   );
@@ -86,7 +86,7 @@ it("the advice of a refused `join` leaves both servers running with their own fi
   const { alpha, bravo } = cluster;
   for (const one of [alpha, bravo]) await runShop(one);
   const line = joinLine(
-    await alpha.must(`init --yes --address ${ADDRESS} --service systemd:shop --service nginx`),
+    await alpha.must(`init --yes --address ${ADDRESS} --service systemd:shop --service nginx --leave-data`),
   );
   const running = [alpha, bravo].map((one) => one.process("shop"));
   const advice = /`systole (add [^`]*)/.exec((await bravo.systole(line)).err)?.[1];
@@ -103,7 +103,18 @@ it("the advice of a refused `join` leaves both servers running with their own fi
 });
 
 describe.each(["init", "add"])("`%s`", (command) => {
-  const line = `${command} --yes --address 192.0.2.29 --service systemd:shop`;
+  const line = `${command} --yes --address 192.0.2.29 --service systemd:shop --leave-data`;
+
+  it("refuses a service with data, also with --yes, and changes nothing", async () => {
+    const { alpha } = await daemons(command === "add" ? 2 : 0);
+    await runShop(alpha);
+    const state = () => [alpha.read("/etc/ha.d/systole.yaml"), alpha.process("shop")?.pid];
+    const before = state();
+    expect(await alpha.systole(line.replace(" --leave-data", ""))).toMatchObject(
+      refusal("keeps data in /var/lib/shop"),
+    );
+    expect(state()).toEqual(before);
+  });
 
   it.each(["", " --everywhere"])(
     "fails for a service that ends a second after its start%s",

@@ -39,6 +39,7 @@ export const commands: Commands = (program, terminal, machine) => {
     )
     .option("--service <name>", "service that runs with the address, such as nginx; repeatable", collect)
     .option("--everywhere", "run the service on every node, and move only the address; sessions do not move")
+    .option("--leave-data", "accept that the data of the service stays behind when its group moves")
     .option(
       "--standby-address <address/prefix>",
       "with a database: address that leads to a standby, for reading; repeatable",

@@ -7,8 +7,10 @@ import type { Machine } from "../../kit/machine.js";
 import { DEFAULT_HA_DIRECTORY } from "../../kit/options.js";
 import type { Terminal } from "../../kit/terminal.js";
 import type { MachineFacts } from "../../node/config/machine-facts.js";
+import { readConfig } from "../../node/config/read-config.js";
 import { loadCheck } from "../check/index.js";
 import type { Outcome } from "../nodes/index.js";
+import { loadLeftData } from "../sync/index.js";
 import type { Answers } from "./answers.js";
 import { copiedFile, KEY_FILE } from "./written-files.js";
 
@@ -21,6 +23,13 @@ interface Copying {
   /** This machine is one of the nodes. */
   readonly isHere: boolean;
   readonly hint: string;
+}
+
+/** Throws if a service of this machine has data that would stay behind. The check of the written file reports other errors. */
+export async function expectNoDataIn(machine: Machine, answers: Answers, haDir: string): Promise<void> {
+  const systoleYaml = { path: join(haDir, "systole.yaml"), text: copiedFile(answers) };
+  const { model } = await readConfig(machine, { haDirectory: haDir, systoleYaml, isElsewhere: true });
+  if (model !== undefined) await (await loadLeftData()).expectNoDataLeft(machine, model);
 }
 
 /** An existing key is kept, because other nodes may use it. */

@@ -17,7 +17,7 @@ import { quorumProblem } from "../../node/plugins/lone-providers.js";
 import { agentAndInstance, managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadCopies, loadFounding, type NewNode, type Outcome } from "../nodes/index.js";
-import { loadNeeds } from "../sync/index.js";
+import { loadLeftData, loadNeeds } from "../sync/index.js";
 import type { Answers } from "./answers.js";
 import { newSecret, secretFilesOf } from "./proposed-lines.js";
 import { agentsFor, firstNodeFile } from "./written-files.js";
@@ -28,6 +28,7 @@ export interface FoundOptions extends NodeDirectories {
   readonly tokenFile?: string;
   /** False: only the files are written. */
   readonly start?: boolean;
+  readonly leaveData?: boolean;
   readonly yes?: boolean;
   readonly json?: boolean;
 }
@@ -63,6 +64,7 @@ export function found(
         await node.write(file, secret, 0o600);
       const text = await suitedFile(machine, answers, name, options, terminal);
       const model = await node.check(text, name);
+      if (options.leaveData !== true) await (await loadLeftData()).expectNoDataLeft(machine, model);
       if (options.start !== false) await node.takeUnits(model, confirmation(machine, options), false);
       if (replaces) await node.setAsideFormerCluster();
       const [directory, key] = [await node.keyDirectory(model), SecretKey.generate()];

@@ -33,7 +33,7 @@ import {
 } from "./answers.js";
 import { cloudHint } from "./cloud-hints.js";
 import { type CloudOptions, examineCloud } from "./cloud.js";
-import { writeForCopying } from "./copied-files.js";
+import { expectNoDataIn, writeForCopying } from "./copied-files.js";
 import { found, foundAlready, type FoundOptions } from "./found.js";
 import { networkOf, type OwnNetwork, ownNetworks, withoutPrefix, withPrefix } from "./own-networks.js";
 
@@ -105,6 +105,8 @@ export async function init(
     if (isFirst) return found(machine, answers, options, terminal);
     const facts = parts.isReal ? undefined : parts.facts;
     const isHere = answers.nodes.some(({ name }) => name === self);
+    if (isHere && parts.isReal && options.leaveData !== true)
+      await expectNoDataIn(machine, answers, options.haDir);
     const hint = watchdogHint(answers, options, parts);
     return writeForCopying(machine, answers, { haDir: options.haDir, facts, isHere, hint }, terminal);
   });

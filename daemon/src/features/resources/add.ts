@@ -12,7 +12,7 @@ import { requestOperation } from "../../node/control/operate.js";
 import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { loadResourceRules } from "../init/index.js";
 import { loadCopies } from "../nodes/index.js";
-import { loadNeeds, loadSync, type Consent } from "../sync/index.js";
+import { loadLeftData, loadNeeds, loadSync, type Consent } from "../sync/index.js";
 import { type Addition, additionOf, type Database, type Wanted } from "./addition.js";
 import { membersIn, withAutoCopy, withPaths, withoutPaths } from "./edit-groups.js";
 import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
@@ -26,6 +26,7 @@ const SILENT: Terminal = { out: NOWHERE, err: NOWHERE };
 
 export interface AddOptions extends ChangeOptions, Wanted, Consent {
   readonly keepFiles?: boolean;
+  readonly leaveData?: boolean;
 }
 
 export function add(machine: Machine, options: AddOptions, terminal: Terminal): Promise<number> {
@@ -140,6 +141,9 @@ async function applied(
     (one) => one.group === group && one.paths.length > 0 && options.keepFiles !== true,
   );
   const check = async (steps: readonly PlanStep[]): Promise<void> => {
+    const whole = unknown.length === 0 || options.leaveData === true ? undefined : await change.modelOf(text);
+    if (whole !== undefined)
+      await (await loadLeftData()).expectNoDataLeft(machine, whole, (name) => unknown.includes(name));
     const { owner } = change.status.groups.find(({ key }) => key === group) ?? {};
     const serving =
       steps.find((one) => one.group === group && one.kind !== "stop")?.node ?? owner ?? undefined;

@@ -34,6 +34,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--group <name>", "group that gets them; it is made if it does not exist")
     .option("--interface <name>", "interface of the addresses, if it is not that of their network")
     .option("--everywhere", "run the service on every node, and move only the address; sessions do not move")
+    .option("--leave-data", "accept that the data of the service stays behind when its group moves")
     .option("--replace-files", "replace files of the service that someone has written on another node")
     .option("--stop-services", "stop a service that runs with data on another node")
     .option("--keep-files", "do not copy the files of the service from this node to the others")

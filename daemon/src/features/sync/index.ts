@@ -26,6 +26,7 @@ export const loadFoundFiles = () => import("./found-files.js");
 export const loadComparison = () => import("./differing-files.js");
 export type { Needs } from "./service-needs.js";
 export const loadNeeds = () => import("./service-needs.js");
+export const loadLeftData = () => import("./left-data.js");
 export const loadSync = () => import("./diff-and-sync.js");
 
 export type { Consent, Losses } from "./losses.js";

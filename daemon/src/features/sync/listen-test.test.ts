@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { listenProblem } from "./listen-test.js";
 
-it.each([
+it.each<readonly [readonly string[], readonly string[], string | undefined]>([
   [["80"], ["443"], undefined],
   [[], [], undefined],
   [["127.0.0.1:8080"], ["unix:/run/shop.sock"], undefined],
