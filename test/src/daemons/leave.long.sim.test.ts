@@ -69,14 +69,10 @@ it("keeps the site on the last living node, and saves its own, earlier versions 
   expect(filesBelow(bravo.files, STATE).join()).toMatch(/saved-\w+\/etc\/ha\.d\/systole\.yaml/);
 });
 
-it.each([
-  ["no daemon can ask the peers", "stop", "--force"],
-  ["no peer has it", "status", ""],
-])("saves the site that it takes out of force if %s", async (_, line, options) => {
+it("saves an edit that no peer has, when it gives the machine its own files back", async () => {
   const { bravo } = await withSites(2);
   bravo.write(CONF, "only here");
-  await bravo.must(line);
-  await leave(bravo, "bravo", options);
+  await leave(bravo, "bravo");
   expect(savedSites(bravo)).toContain("only here");
 });
 

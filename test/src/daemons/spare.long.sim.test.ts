@@ -74,11 +74,12 @@ it.each([
 });
 
 it("copies files with which nginx listens only on the loopback address when a person chooses them", async () => {
-  const { cluster, alpha, allHave } = await serving();
+  const { cluster, alpha, bravo, allHave } = await serving();
   alpha.write(SITE, "loopback");
   await alpha.must("sync web --from alpha");
   alpha.write(CRL, "revoked");
   await allHave("revoked", CRL);
+  expect(bravo.read(SITE)).toBe("loopback");
   await untilProblems(cluster, []);
 });
 

@@ -27,7 +27,7 @@ export interface GiveBackOptions extends NodeDirectories {
 export interface Peers {
   /** The groups whose files one of them has. */
   readonly onPeers: readonly string[];
-  /** The daemon has reached none of them, so they may be lost for good. */
+  /** None of them could be told, so they may be lost for good. */
   readonly areUnreachable: boolean;
 }
 

@@ -59,7 +59,7 @@ export function leave(machine: Machine, options: LeaveOptions, shown: Terminal):
       throw new Error("cancelled; nothing was changed");
     const peers = {
       onPeers: status ? await (await loadFoundFiles()).groupsOnPeers(machine, runDir, status.node) : [],
-      areUnreachable: status !== undefined && heardPeers(status).length === 0,
+      areUnreachable: !hasLeft && (status === undefined || heardPeers(status).length === 0),
     };
     const told =
       status === undefined ? STILL_LISTED : await resign(machine, resignation, status, options, terminal);

@@ -11,7 +11,6 @@ import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { addressesOf, probedByPeers } from "./examine.js";
 import { type Forward, readForwards } from "./forwarded-ports.js";
-import { knownPortsOf } from "./known-ports.js";
 import { type Service, Listeners, type Listener, plainAddress, FIRST_RANDOM_PORT } from "./listeners.js";
 import { portsOn, MAX_PROBED } from "./verdict.js";
 
@@ -19,6 +18,8 @@ import { portsOn, MAX_PROBED } from "./verdict.js";
 const RULES_MS = { usual: 600_000, inDoubt: 3000 } as const;
 const CONTAINERS: Service = { unit: undefined, name: "containers", isContainer: true };
 const UNIT_MS = 5000;
+
+const isFixed = (port: string): boolean => Number.parseInt(port) < FIRST_RANDOM_PORT;
 
 const listeners = oncePerDaemon(({ machine }) => new Listeners(machine.files));
 
@@ -43,9 +44,9 @@ export interface OpenPorts {
 export async function openPortsOf(
   group: GroupView,
   addresses: readonly string[],
+  known: readonly string[],
   context: DaemonContext,
 ): Promise<OpenPorts> {
-  const known = knownPortsOf(context).of(group.key)?.ports ?? [];
   const services = await servicesOf(group.key, context);
   const covered = [...addresses, ...addressesOf(group.key, context.model())];
   const portsOfOne = async (one: Service): Promise<readonly string[]> =>
@@ -68,49 +69,40 @@ export async function openPortsOf(
   const rulesMs = isInDoubt ? RULES_MS.inDoubt : RULES_MS.usual;
   const forwards = (services.length === 0 ? [] : await forwardsOf(context, rulesMs)).filter(isMeant);
   const forwarded = forwards.map(({ port }) => port);
-  const others = [...named, ...(isIndirect ? await portsOfOne(CONTAINERS) : []), ...forwarded].slice(
-    0,
-    MAX_PROBED,
-  );
+  const ofContainers = isIndirect ? await portsOfOne(CONTAINERS) : [];
+  const others = [...named, ...ofContainers, ...forwarded].slice(0, MAX_PROBED);
   const isOpen = async (port: string): Promise<boolean | undefined> => {
     if (direct.includes(port) && !(forwarded.includes(port) && known.includes(port))) return true;
     if (port.endsWith("/udp"))
       return forwarded.includes(port) || (await portsOfOne({ ...CONTAINERS, ports: [port] })).length > 0;
     return answersAt(addresses, Number.parseInt(port), forwarded.includes(port) ? group : undefined, context);
   };
-  const all = [...new Set([...known, ...direct, ...others])]
-    .filter((port) => Number.parseInt(port) < FIRST_RANDOM_PORT)
-    .toSorted();
+  const all = [...new Set([...known, ...direct, ...others.filter(isFixed)])].toSorted();
   const answers = await Promise.all(all.map(isOpen));
   const ports = all.filter((_, at) => answers[at] === true);
   const missing = all.filter((port, at) => answers[at] === false && known.includes(port));
   const indirect = ports.filter((port) => !direct.includes(port));
-  // Ports that no unit names belong to the units of containers, or else to all whose processes are not known.
   const unnamed = isExplained ? [] : indirect.filter((port) => !named.includes(port));
-  const hasContainers = services.some(({ published }) => published !== undefined);
-  const shares = services.flatMap(({ resource, published }, at) => {
+  const shares = services.map(({ resource = "", published }, at) => {
     const own = portsOn(covered, sockets[at]);
-    const its = [
-      ...own,
-      ...forwards.flatMap(({ port, to }) => (own.includes(to) ? port : [])),
-      ...(published ?? []),
-      ...((hasContainers ? published?.length === 0 : sockets[at] === undefined) ? unnamed : []),
-    ];
-    const share = { ports: ports.filter((port) => its.includes(port)), sockets: sockets[at] };
-    return resource === undefined ? [] : [[resource, share] as const];
+    // Ports that no unit names belong to the units of containers, or else to all whose processes are not known.
+    const hasUnnamed = services.some((one) => one.published) ? published?.length === 0 : !sockets[at];
+    const through = forwards.flatMap(({ port, to }) => (own.includes(to) ? port : []));
+    const its = [...own, ...through, ...(published ?? []), ...(hasUnnamed ? unnamed : [])];
+    return [resource, { ports: ports.filter((port) => its.includes(port)), sockets: sockets[at] }] as const;
   });
-  const more = indirect.map((port): Listener => ({
-    protocol: port.endsWith("/udp") ? "udp" : "tcp",
-    address: "::",
-    port: Number.parseInt(port),
-  }));
+  const isKnown = isExplained || indirect.length + missing.length > 0;
   return {
-    listeners: isExplained ? [...found, ...more] : more.length + missing.length === 0 ? undefined : more,
+    listeners: isKnown ? [...(isExplained ? found : []), ...indirect.map(onAllAddresses)] : undefined,
     ports,
     missing,
     own: direct.filter((port) => !forwarded.includes(port)),
     services: new Map(shares),
   };
+}
+
+function onAllAddresses(port: string): Listener {
+  return { protocol: port.endsWith("/udp") ? "udp" : "tcp", address: "::", port: Number.parseInt(port) };
 }
 
 /** Whether a resource has lost all its `known` ports, and has no other. */
@@ -203,17 +195,11 @@ async function propertyOf({ processes, clock }: Machine, unit: string, name: str
 }
 
 /** Whether a service was started or reloaded since then, as far as its agent can tell. */
-export async function isLoadedSince(
-  resource: string,
-  atMs: number,
-  { machine, model, handle }: DaemonContext,
-): Promise<boolean> {
-  const { agent } =
-    model()
-      .groups.flatMap(({ resources }) => resources)
-      .find(({ name }) => name === resource) ?? {};
-  const spec = specOf(model(), resource);
-  const loadedAtMs =
-    agent && spec && (await handle.agent?.(agent).loadedAtMs?.(spec, timeLimit(machine.clock, UNIT_MS)));
-  return typeof loadedAtMs === "number" && (loadedAtMs === 0 || loadedAtMs > atMs);
+export async function isLoadedSince(name: string, atMs: number, context: DaemonContext): Promise<boolean> {
+  const { machine, model, handle } = context;
+  const members = model().groups.flatMap(({ resources }) => resources);
+  const member = members.find((one) => one.name === name);
+  const [agent, spec] = [member && handle.agent?.(member.agent), specOf(model(), name)];
+  const loadedAtMs = spec && (await agent?.loadedAtMs?.(spec, timeLimit(machine.clock, UNIT_MS)));
+  return loadedAtMs !== undefined && (loadedAtMs === 0 || loadedAtMs > atMs);
 }

@@ -133,7 +133,7 @@ class Silences {
     const isLeft = maintenance === "cluster" || maintenance.includes(group) || modes[self] === "maintenance";
     if (view === undefined || here?.owner !== self || here.state !== "started" || isLeft) return "waits";
     const serves = view.owner === self && view.state === "started";
-    const open = await openPortsOf(view, serves ? addressesOf(group, model()) : own, this.context);
+    const open = await openPortsOf(view, serves ? addressesOf(group, model()) : own, known, this.context);
     if (isSilent(resource, known, open)) return open;
     if (open.missing.length > 0) this.onChange?.();
     return "answers";

@@ -146,11 +146,11 @@ class Watch implements DaemonTask {
 
   private async examine(group: GroupView, by?: string): Promise<Verdict> {
     const { key } = group;
-    const model = this.context.model();
+    const [model, memory] = [this.context.model(), knownPortsOf(this.context)];
     const addresses = addressesOf(key, model);
-    const open = await openPortsOf(group, addresses, this.context);
+    const open = await openPortsOf(group, addresses, memory.of(key)?.ports ?? [], this.context);
     const wholeAtMs = await this.learn(key, open);
-    const former = knownPortsOf(this.context).of(key);
+    const former = memory.of(key);
     const seen = {
       node: model.self,
       addresses,

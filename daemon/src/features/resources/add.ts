@@ -1,4 +1,5 @@
 // `systole add`: does for a running cluster what `init` does with `--address` and `--service`.
+import type { ClusterModel } from "@systole/core";
 import type { Files } from "@systole/core/files";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
@@ -141,9 +142,7 @@ async function applied(
     (one) => one.group === group && one.paths.length > 0 && options.keepFiles !== true,
   );
   const check = async (steps: readonly PlanStep[]): Promise<void> => {
-    const whole = unknown.length === 0 || options.leaveData === true ? undefined : await change.modelOf(text);
-    if (whole !== undefined)
-      await (await loadLeftData()).expectNoDataLeft(machine, whole, (name) => unknown.includes(name));
+    if (options.leaveData !== true) await expectNoDataIn(machine, await change.modelOf(text), unknown);
     const { owner } = change.status.groups.find(({ key }) => key === group) ?? {};
     const serving =
       steps.find((one) => one.group === group && one.kind !== "stop")?.node ?? owner ?? undefined;
@@ -163,6 +162,15 @@ async function applied(
     ...(database?.proposal === undefined ? [] : [`the other nodes get a copy of ${database.resource}`]),
   ];
   return { text, copies, answer: await change.apply(text, notes, true, check) };
+}
+
+async function expectNoDataIn(
+  machine: Machine,
+  model: ClusterModel | undefined,
+  added: readonly string[],
+): Promise<void> {
+  if (model !== undefined && added.length > 0)
+    await (await loadLeftData()).expectNoDataLeft(machine, model, (name) => added.includes(name));
 }
 
 async function undoneUnlessStarted(

@@ -13,7 +13,6 @@ it.each<readonly [readonly string[], readonly string[], string | undefined]>([
     (local) => [["*:80", local], [local], `only on ${local}`] as const,
   ),
 ])("judges a change from %j to %j", (before, after, problem) => {
-  expect(listenProblem({ proxy: before }, { proxy: after }, "web", "alpha")).toEqual(
-    problem && expect.stringContaining(`proxy would listen ${problem};`),
-  );
+  const found = listenProblem({ proxy: before }, { proxy: after }, "web", "alpha");
+  expect(found?.split(";")[0]).toBe(problem && `proxy would listen ${problem}`);
 });

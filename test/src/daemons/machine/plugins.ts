@@ -18,7 +18,7 @@ import { networkOf, UdpMedium, UdpPort } from "./network.js";
 import type { SimulatedProcess } from "./process.js";
 import { BUILT_IN_PLUGINS, type Medium, PURE_PLUGINS, UdpConfig } from "./product.js";
 import { scriptPlugin } from "./scripts.js";
-import { configurationProblem, filesBelow, textBelow } from "./service.js";
+import { configurationProblem, filesBelow, listensIn, textBelow } from "./service.js";
 
 const runtimes = ["node"] as const;
 
@@ -112,9 +112,8 @@ function serviceAgent(
   const status = async (spec: ResourceSpec): Promise<OperationResult> => {
     const { pid } = systemd.units.get(unitOf(spec)) ?? {};
     if (pid === undefined) return { ok: true, state: "stopped" };
-    return calls.exists(idleNote(spec))
-      ? { ok: true, state: "stopped", idle: true }
-      : { ok: true, state: "running", pid };
+    if (calls.exists(idleNote(spec))) return { ok: true, state: "stopped", idle: true };
+    return { ok: true, state: "running", pid };
   };
   const order = async (
     verb: "start" | "stop",
@@ -151,11 +150,7 @@ function serviceAgent(
       return calls.exists(loaded) && calls.text(loaded) !== textBelow(calls, folderOf(spec));
     },
     test: async (spec) => configurationProblem(calls, folderOf(spec)),
-    async listensOn(spec) {
-      const text = textBelow(calls, folderOf(spec));
-      if (!isNginx || text.includes("fault=nowhere")) return isNginx ? [] : undefined;
-      return [text.includes("loopback") ? "127.0.0.1:80" : "80"];
-    },
+    listensOn: async (spec) => (isNginx ? listensIn(textBelow(calls, folderOf(spec))) : undefined),
     // As with systemd, a reload waits for the end of a start.
     async reload(spec) {
       await systemd.units.get(unitOf(spec))?.started;

@@ -24,6 +24,10 @@ export function configurationProblem(files: BlockingFiles, folder: string): stri
   return path && `unknown directive "broken" in ${path}`;
 }
 
+export function listensIn(text: string): readonly string[] {
+  return text.includes("fault=nowhere") ? [] : [text.includes("loopback") ? "127.0.0.1:80" : "80"];
+}
+
 /** While it runs, /run/NAME.loaded has the text of the files that it has loaded. SIGHUP loads them again. */
 export function serviceProgram(name: string, usualPort: number): Program {
   return async (process) => {
