@@ -69,7 +69,7 @@ export async function needsOf(
   const names = [name, ...(await units.partsOf(name, signal)), ...servicesBehind(name)];
   const shown = await units.systemctl.show(names, PROPERTIES, signal);
   if (!shown.ok) throw new Error(shown.answer.reason);
-  const [configuration, data] = [new Set<string>(), new Set<string>()];
+  const [configuration, data, written] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const { mayName, refused } = authority(processes, signal);
   for (const unit of shown.value.filter(({ FragmentPath }) => FragmentPath !== "")) {
     const own = basename(unit.Id, extname(unit.Id)).split("@")[0] ?? "";
@@ -102,6 +102,7 @@ export async function needsOf(
     ];
     const { files, others } = await withMentioned(known, (paths) => packages.unowned(paths, signal), mayName);
     for (const path of files) configuration.add(path);
+    for (const path of [...writtenBy(used), ...writableBy(unit)]) written.add(path);
     for (const path of [...writtenBy(used), ...(await dataOf(unit, words, [...given, ...others]))])
       data.add(path);
     // Each copy of a clone renews its own certificates. Mentioned directories are not searched, because another account may have named them.
@@ -110,7 +111,8 @@ export async function needsOf(
   }
 
   const withheld = await packages.unowned([...refused], signal);
-  return { configuration: [...configuration], data: [...data], withheld };
+  const installed = await installedAmong([...data.difference(written)]);
+  return { configuration: [...configuration], data: [...data], installed, withheld };
 }
 
 async function namedAfter(program: string): Promise<readonly string[]> {
@@ -294,7 +296,7 @@ async function dataOf(
   mentioned: readonly string[],
 ): Promise<readonly string[]> {
   const data = [...below("/var/lib", unit.StateDirectory)];
-  for (const path of [...mentioned, ...pathsIn(unit.ReadWritePaths.replaceAll(/(?<=^| )[-+]+/g, ""))])
+  for (const path of [...mentioned, ...writableBy(unit)])
     if (mayBeData(path) && (await statOf(path))?.isDirectory() === true) data.push(path);
   for (const path of pathsIn(unit.WorkingDirectory)) if ((await statOf(path))?.uid) data.push(path);
   for (const parent of ["/var/lib", "/var/spool", "/srv"])
@@ -302,6 +304,27 @@ async function dataOf(
       if ((words.has(name) || words.has(stemOf(name))) && (await isInUse(join(parent, name))))
         data.push(join(parent, name));
   return data.filter(mayBeData);
+}
+
+function writableBy({ ReadWritePaths }: Unit): readonly string[] {
+  return pathsIn(ReadWritePaths.replaceAll(/(?<=^| )[-+]+/g, ""));
+}
+
+/** The directories in the places for programs and pages, /opt and /var/www, in which root owns everything. */
+async function installedAmong(directories: readonly string[]): Promise<readonly string[]> {
+  const isOfRoot = async (queue: string[]): Promise<boolean> => {
+    for (const path of queue) {
+      const info = await lstat(path).catch(nothing);
+      if (info?.uid) return false;
+      const names = info?.isDirectory() === true ? await namesIn(path) : [];
+      queue.push(...names.slice(0, MAX_READ.files - queue.length).map((name) => join(path, name)));
+    }
+    return true;
+  };
+  const found: string[] = [];
+  for (const path of directories)
+    if (/^\/(?:opt|var\/www)(?:\/|$)/.test(path) && (await isOfRoot([path]))) found.push(path);
+  return found;
 }
 
 /** False for a directory with nothing but directories of root, in which the scripts of a package keep their notes. */

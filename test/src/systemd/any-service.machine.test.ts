@@ -67,6 +67,7 @@ let site: Site;
 let alpha: Machine;
 let bravo: Machine;
 let said: string;
+const refusals: string[] = [];
 
 /** The units whose client does not get the changed service. */
 async function unchanged(machine: Machine): Promise<readonly string[]> {
@@ -97,11 +98,17 @@ beforeAll(async () => {
   await alpha.must("systemctl stop caddy");
   for (const [unit, { change }] of Object.entries(SERVICES))
     await alpha.must(`${change}\nsystemctl restart ${unit} || { journalctl -n 20; exit 1; }`);
+  for (const unit of ["redis-server", "shop"])
+    refusals.push(
+      (await alpha.run(`systole init --yes --address ${ADDRESS} --service systemd:${unit}`)).stderr,
+    );
   // Squid has an init script too, and Caddy has none.
   const services = Object.keys(SERVICES).map(
     (unit) => `--service ${["squid", "caddy"].includes(unit) ? "" : "systemd:"}${unit}`,
   );
-  said = await alpha.must(`systole init --cluster all --address ${ADDRESS} ${services.join(" ")}`);
+  said = await alpha.must(
+    `systole init --cluster all --address ${ADDRESS} ${services.join(" ")} --leave-data`,
+  );
   await bravo.must(/systole join .*/.exec(said)?.[0] ?? "false");
 }, 600_000);
 afterAll(() => site.close());
@@ -126,6 +133,13 @@ it("copies what belongs to the services, and nothing of the machine", async () =
       .concat("/opt/shop/settings"),
   );
   expect(await bravo.must("id -u mosquitto")).not.toBe(await alpha.must("id -u mosquitto"));
+});
+
+it("refuses a service with data without --leave-data", () => {
+  expect(refusals.map((text) => /keeps data in (\S+),/.exec(unwrapped(text))?.[1])).toEqual([
+    "/var/lib/redis",
+    "/opt/orders",
+  ]);
 });
 
 it("says which data stays behind, in `init` and in `doctor`", async () => {

@@ -45,7 +45,7 @@ beforeAll(async () => {
   site = await Site.open();
   [alpha, bravo] = await startPair(
     site,
-    SERVICES.map((name) => `--service ${name}`).join(" "),
+    `${SERVICES.map((name) => `--service ${name}`).join(" ")} --leave-data`,
     async (machine) => {
       await machine.install("postgresql", "libpam-systemd");
       await machine.write("/etc/systemd/system/storage.service", unit("storage", 0));

@@ -1,5 +1,4 @@
 // `init` and `add` refuse a service whose data would not follow its group, until the operator has chosen what becomes of that data.
-import { join } from "node:path";
 import { type ClusterModel, specOf } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import type { Machine } from "../../kit/machine.js";
@@ -7,10 +6,6 @@ import { DATABASE, DISK } from "../../node/config/known-services.js";
 import { typeOf } from "../../node/config/resource-risks.js";
 import { runsEverywhere, writtenGroup } from "../../node/config/written-groups.js";
 import { needsOnMachine } from "./service-needs.js";
-
-/** Where root installs programs and pages. A service has data there only if it owns something. */
-const INSTALLED = /^\/(?:opt|var\/www)\//;
-const MAX_ENTRIES = 2000;
 
 /** `isNew` tells the resources that the command adds. */
 export async function expectNoDataLeft(
@@ -34,19 +29,6 @@ export async function expectNoDataLeft(
     // A script does not say where its data is.
     if (known === undefined && DATABASE.test(type) && !members.some((one) => DISK.test(one.type)))
       throw refusal(`${name} is a database`);
-    const data: string[] = [];
-    for (const path of known?.data ?? []) if (!(await isOnlyInstalled(machine, path))) data.push(path);
-    if (data.length > 0) throw refusal(`${name} keeps data in ${data.join(", ")}`);
+    if (known?.ownData.length) throw refusal(`${name} keeps data in ${known.ownData.join(", ")}`);
   }
-}
-
-async function isOnlyInstalled({ files }: Machine, directory: string): Promise<boolean> {
-  const queue = [directory];
-  for (const path of INSTALLED.test(`${directory}/`) ? queue : []) {
-    const info = await files.linkInfo(path).catch(() => undefined);
-    if (info?.uid) return false;
-    const names = info?.isDirectory() ? await files.list(path) : [];
-    queue.push(...names.slice(0, Math.max(0, MAX_ENTRIES - queue.length)).map((name) => join(path, name)));
-  }
-  return INSTALLED.test(`${directory}/`);
 }

@@ -48,6 +48,8 @@ export interface Needs {
   readonly withheld: readonly string[];
   /** Data that does not follow the group. */
   readonly data: readonly string[];
+  /** The same without programs and pages. */
+  readonly ownData: readonly string[];
   /** It runs on every node and may replicate its data, so its files differ on purpose. */
   readonly isIndividual?: boolean;
 }
@@ -86,13 +88,9 @@ export async function needsOf(
       const data = moves
         ? await stayingBehind(machine.files, needs.data, model, writtenGroup(model, key))
         : [];
-      found.push({
-        resource,
-        isIndividual,
-        ...files,
-        withheld,
-        data,
-      });
+      const own = needs.data.filter((path) => !needs.installed?.includes(path));
+      const ownData = data.filter((path) => own.some((one) => isWithin(one, path)));
+      found.push({ resource, isIndividual, ...files, withheld, data, ownData });
     }
   return found;
 }
