@@ -230,9 +230,13 @@ it("does not restart a unit when it receives files, but asks for that", async ()
 });
 
 it("serves the same after a broken edit and a loss of power, and names the edit", async () => {
-  await bravo.must("echo 'half a li' >> /etc/redis/redis.conf");
-  await expect.poll(() => alpha.must("tail -n 1 /etc/redis/redis.conf"), PATIENCE).toContain("half a li");
+  await bravo.must(
+    "sed -i 's|follow: true|&, test: [/usr/sbin/squid, -k, parse]|' /etc/ha.d/systole.yaml; systole apply",
+  );
+  await bravo.must("echo 'half a li' >> /etc/squid/conf.d/lan.conf");
+  await expect
+    .poll(async () => unwrapped(await statusOf(alpha)), PATIENCE)
+    .toContain("a failover would serve the earlier files, without the changes of /etc/squid/conf.d/lan.conf");
   await bravo.cutPower();
   await expect.poll(() => unchanged(alpha), PATIENCE).toEqual([]);
-  expect(unwrapped(await statusOf(alpha))).toMatch(/without the changes of .*redis\.conf/);
 });

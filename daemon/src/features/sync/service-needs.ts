@@ -50,6 +50,8 @@ export interface Needs {
   readonly data: readonly string[];
   /** The same without programs and pages. */
   readonly ownData: readonly string[];
+  /** Its agent cannot test its files. */
+  readonly hasNoTest?: boolean;
   /** It runs on every node and may replicate its data, so its files differ on purpose. */
   readonly isIndividual?: boolean;
 }
@@ -90,7 +92,8 @@ export async function needsOf(
         : [];
       const own = needs.data.filter((path) => !needs.installed?.includes(path));
       const ownData = data.filter((path) => own.some((one) => isWithin(one, path)));
-      found.push({ resource, isIndividual, ...files, withheld, data, ownData });
+      const hasNoTest = agentOf(agent)?.loadedAtMs !== undefined;
+      found.push({ resource, isIndividual, ...files, withheld, data, ownData, hasNoTest });
     }
   return found;
 }
@@ -240,11 +243,20 @@ export function needsSentences(all: readonly Needs[], copied: readonly string[])
         `Not copied, because only a file that another account can change names them: ${undecided}. If ${resource} needs them, name them under \`sync\`.`,
     ].filter((sentence) => sentence !== false);
   });
+  const untested = all.flatMap((one) =>
+    one.hasNoTest && one.paths.length > 0 && !one.isIndividual ? one.resource : [],
+  );
+  const ofTests =
+    untested.length === 0
+      ? []
+      : [
+          `Nothing tests the files of ${untested.join(", ")}, so an error in them would reach all nodes. Name a \`test\` under \`sync\` (docs/sync.md#the-test).`,
+        ];
   const behind = dataFindings(all);
   const remedy = behind
     .slice(0, 1)
     .map(({ matters, advice }) => `After a move, ${matters}. To change that, ${advice}.`);
-  return [...ofFiles, ...behind.map(({ text }) => `${text}.`), ...remedy];
+  return [...ofFiles, ...ofTests, ...behind.map(({ text }) => `${text}.`), ...remedy];
 }
 
 /** For `init` and `add`: the files below `paths` that certainly need `per-node`, and what to tell the operator of those and of doubtful ones. */
