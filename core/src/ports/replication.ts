@@ -20,6 +20,12 @@ export interface Confirmers {
   readonly count: number;
 }
 
+/**
+ * What the cluster knows of data that is about to be replaced. `all`: the primary has all of it, or an operator has given it up. `if-synchronous`: the
+ * primary lacks only writes that no standby has confirmed, so no client knows of them unless the service acknowledges writes on its own.
+ */
+export type Expendable = "all" | "if-synchronous";
+
 export interface CopyState {
   /** `starting`: it is not open yet. `silent`: it does not answer. `unmanaged`: something other than this agent has started it. */
   readonly server: "stopped" | "starting" | "running" | "silent" | "unmanaged";
@@ -53,6 +59,8 @@ export interface CopyState {
   readonly isClosed?: boolean;
   /** Of a standby: why only a new copy helps, although its source answers. */
   readonly cannotFollow?: string;
+  /** With `cannotFollow`: it has log that its source lacks. */
+  readonly hasDiverged?: boolean;
   /** Of a primary: the standbys that have caught up and stream, each with the bytes that it has not applied yet. */
   readonly followers?: Readonly<Record<string, number>>;
   /** Those of `followers` that lack some of the log, and have confirmed nothing for seconds. */
@@ -110,8 +118,16 @@ export interface ReplicatingAgent extends ResourceAgent {
    * without the daemon, and the next call with the same source continues to wait for it.
    */
   rewind(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<boolean>;
-  /** Replaces the data with that of the primary `source`, and keeps used data if there is room. An abort is as for `rewind`. */
-  copy(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void>;
+  /**
+   * Replaces the data with that of the primary `source`, and keeps used data if there is room. Without room it deletes only data that is `expendable`;
+   * otherwise it changes nothing, and resolves to false. An abort is as for `rewind`.
+   */
+  copy(
+    resource: ResourceSpec,
+    source: CopySource,
+    signal: AbortSignal,
+    expendable?: Expendable,
+  ): Promise<void | false>;
   /** Called every few seconds while the server runs, for work such as keeping the log that the other nodes still need. */
   upkeep?(
     resource: ResourceSpec,

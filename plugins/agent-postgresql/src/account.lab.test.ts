@@ -17,7 +17,7 @@ import { canTakeFromBoot, setStartedAtBoot } from "./debian.js";
 import { Installation, pathsOf } from "./installation.js";
 import { PostgresqlAgent } from "./postgresql-agent.js";
 import { findPostmaster, launch, type Postmaster, shutDown } from "./postmaster.js";
-import { makeRoom, planRoom } from "./room.js";
+import { makeRoom, type Plan, planRoom } from "./room.js";
 import { Session } from "./session.js";
 import { preparePassword } from "./settings.js";
 
@@ -143,7 +143,7 @@ describe.runIf(process.getuid?.() === 0 && fs.statSync("/").uid === 0)("the acco
       await preparePassword(here);
       const fates = await makeRoom(
         here,
-        await planRoom(here, { bytes: 1, tablespaces: {}, subdirectory: "" }, signal),
+        (await planRoom(here, { bytes: 1, tablespaces: {}, subdirectory: "" }, false, signal)) as Plan,
         signal,
       );
       const keptIn = `${(await kept(here, "data")).join()}${root}/${data}`;
@@ -151,7 +151,7 @@ describe.runIf(process.getuid?.() === 0 && fs.statSync("/").uid === 0)("the acco
       expect(shell(`ls ${data}; ls ${keptIn}; rmdir ${data}`)).toBe("base\nglobal");
       await makeRoom(
         here,
-        await planRoom(here, { bytes: 1, tablespaces: {}, subdirectory: "" }, signal),
+        (await planRoom(here, { bytes: 1, tablespaces: {}, subdirectory: "" }, false, signal)) as Plan,
         signal,
       );
       expect(shell(`stat -c '%U %a' ${data}`)).toBe("nobody 700");

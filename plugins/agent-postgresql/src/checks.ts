@@ -9,19 +9,21 @@ import type { Installation } from "./installation.js";
 import { libraryPaths } from "./machine.js";
 import { findPostmaster } from "./postmaster.js";
 import type { Ask } from "./session.js";
-import { allConfigured } from "./settings.js";
+import { allConfigured, configured } from "./settings.js";
 import { FAILS_OVER, IS_OWN } from "./slots.js";
 import { type AskIn, listed, survey, unloggedText } from "./survey.js";
 
 /** This view reads the file anew. A rule that has an error and a type is only one that never matches. */
 const ACCESS_ERRORS = `select format('%s, line %s: %s', current_setting('hba_file'), line_number, error) as text
   from pg_hba_file_rules where error is not null and type is null`;
+const UNCONFIRMED = "(of|f|n|0|local|remote_write)";
+/** The roles and databases whose commits do not wait until a standby has them on disk. */
+const ASYNCHRONOUS = `select coalesce('the role ' || nullif(setrole, 0)::regrole, 'the database ' || datname, 'all roles')
+  from pg_db_role_setting left join pg_database on oid = setdatabase, unnest(setconfig) as line where line ~* '^synchronous_commit=${UNCONFIRMED}'`;
 const OUTSIDE_THE_PROMISE = `select
   array(select slot_name::text from pg_replication_slots as slot where not ${IS_OWN} and not temporary and ${FAILS_OVER} is not true order by 1) as slots,
-  array(select format('the subscription %s', subname) from pg_subscription where subsynccommit ~* '^(of|f|n|0|local|remote_write)'
-    union select coalesce('the role ' || nullif(setrole, 0)::regrole, 'the database ' || datname, 'all roles')
-      from pg_db_role_setting left join pg_database on oid = setdatabase, unnest(setconfig) as line
-      where line ~* '^synchronous_commit=(of|f|n|0|local|remote_write)' order by 1) as unconfirmed`;
+  array(select format('the subscription %s', subname) from pg_subscription where subsynccommit ~* '^${UNCONFIRMED}'
+    union ${ASYNCHRONOUS} order by 1) as unconfirmed`;
 
 export interface Verdict {
   /** Why no server would start or replicate with these files, as sentences. */
@@ -76,6 +78,12 @@ async function referredTo(
   return Promise.all(
     libraries.map(async (one) => [one, await libraryPaths(here, one, all["dynamic_library_path"])] as const),
   );
+}
+
+/** Whether the settings let the server acknowledge a commit that no standby has. If the server does not answer, only its files tell. */
+export async function commitsAlone(here: Installation, ask: Ask, signal: AbortSignal): Promise<boolean> {
+  if (new RegExp(`^${UNCONFIRMED}`).test(await configured(here, "synchronous_commit", signal))) return true;
+  return (await ask(ASYNCHRONOUS).catch(() => [])).length > 0;
 }
 
 /** What a failover would not keep, as sentences. Without a server that answers, the files tell less. */

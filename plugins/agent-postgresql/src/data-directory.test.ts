@@ -13,7 +13,7 @@ import { NodeProcesses } from "@systole/core/node";
 import { expect, onTestFinished, test } from "vitest";
 import { canSpare } from "./data-directory.js";
 import { type Host, Installation, type Paths } from "./installation.js";
-import { makeRoom, planRoom } from "./room.js";
+import { makeRoom, type Plan, planRoom } from "./room.js";
 
 test.each([
   { bytes: 300, freeBytes: 900, isKept: true },
@@ -39,11 +39,14 @@ test.each([
   const here = new Installation({ data, work: root, user: userInfo().username } as Paths, host);
 
   const { signal } = new AbortController();
-  const plan = () => planRoom(here, { bytes, tablespaces: { [space]: 0 }, subdirectory: "tables" }, signal);
+  const layout = { bytes, tablespaces: { [space]: 0 }, subdirectory: "tables" };
+  const plan = async () => (await planRoom(here, layout, true, signal)) as Plan;
 
   mkdirSync(join(space, "other"));
   await expect(plan()).rejects.toThrow("other there is not known to belong");
   rmSync(join(space, "other"), { recursive: true });
+  // Data that may have the only copy of a commit is replaced only if it can be kept.
+  expect((await planRoom(here, layout, false, signal))?.former?.isKept).toBe(bytes === 1 || undefined);
   expect(await makeRoom(here, await plan(), signal)).toEqual([fate(space), fate(data)]);
   // An interrupted copy leaves this, and no link to it.
   mkdirSync(join(space, "tables"));

@@ -5,6 +5,7 @@ import {
   type CopySource,
   type CopyState,
   errorText,
+  type Expendable,
   type OperationResult,
   type Release,
   type ReplicatingAgent,
@@ -111,8 +112,13 @@ export class PostgresqlAgent implements ReplicatingAgent {
     return this.copyOf(resource).replacement.rewind(source, signal);
   }
 
-  copy(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void> {
-    return this.copyOf(resource).replacement.copy(source, signal);
+  copy(
+    resource: ResourceSpec,
+    source: CopySource,
+    signal: AbortSignal,
+    expendable?: Expendable,
+  ): Promise<void | false> {
+    return this.copyOf(resource).replacement.copy(source, signal, expendable);
   }
 
   upkeep(

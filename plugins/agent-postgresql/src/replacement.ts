@@ -1,8 +1,9 @@
 // Makes a copy that cannot follow one that can: with pg_rewind, or with pg_basebackup.
 import { join } from "node:path";
-import { type CopySource, defineEvent, eventReporter, lastWords } from "@systole/sdk";
+import { type CopySource, defineEvent, eventReporter, type Expendable, lastWords } from "@systole/sdk";
 import type { Archive } from "./archive.js";
 import { BackgroundJob } from "./background-job.js";
+import { commitsAlone } from "./checks.js";
 import { restoreOwnItems, saveOwnItems, settleChanges } from "./configuration.js";
 import { canSpare, controlData, kept, spaceAt, timeStamp } from "./data-directory.js";
 import { setStartedAtBoot } from "./debian.js";
@@ -49,7 +50,7 @@ export class Replacement {
     this.job = new BackgroundJob(server.here);
   }
 
-  async copy(source: CopySource, signal: AbortSignal): Promise<void> {
+  async copy(source: CopySource, signal: AbortSignal, expendable?: Expendable): Promise<void | false> {
     const { server, job } = this;
     const { here } = server;
     const { data } = here.paths;
@@ -59,7 +60,10 @@ export class Replacement {
       const primary = await factsOfPrimary(here, route, signal);
       await compare(here, primary, signal);
       await job.clear(signal);
-      const plan = await planRoom(here, primary, signal);
+      const mayDelete =
+        expendable === "all" || (expendable === "if-synchronous" && !(await this.commitsAlone(signal)));
+      const plan = await planRoom(here, primary, mayDelete, signal);
+      if (plan === undefined) return false;
       await this.archive.flush(signal);
       await server.stop(false, signal);
       await setStartedAtBoot(here, false, signal);
@@ -90,6 +94,8 @@ export class Replacement {
     const key = `rewind ${source.node} ${source.term}`;
     if (!(await job.is(key))) {
       if ((await identityOf(here)) === undefined) return this.giveUp("an earlier rewind was interrupted");
+      if (await this.commitsAlone(signal))
+        return this.giveUp("synchronous_commit is not on, so a rewind could erase acknowledged commits");
       const route = await routeTo(here, source, signal);
       // pg_rewind reads the timeline of the source from its last checkpoint, and the end of its own log from the last restartpoint.
       await askPrimary(here, route, "checkpoint", signal, { timeoutMs: CHECKPOINT_MS });
@@ -137,6 +143,10 @@ export class Replacement {
       return this.giveUp(`the server does not start afterwards: ${await lastComplaint(here)}`);
     await markComplete(here);
     return true;
+  }
+
+  private commitsAlone(signal: AbortSignal): Promise<boolean> {
+    return commitsAlone(this.server.here, this.server.asker(signal), signal);
   }
 
   /** The primary makes room for one within seconds, unless superusers have taken all. */

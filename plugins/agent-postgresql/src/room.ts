@@ -33,8 +33,16 @@ export interface Layout {
 /** What has become of a directory of the former data. */
 type Fate = { readonly keptIn: string } | { readonly path: string; readonly reason: string };
 
-/** Changes no data. Rejects if a directory is missing, or has files that are not this copy's. */
-export async function planRoom(here: Installation, layout: Layout, signal: AbortSignal): Promise<Plan> {
+/**
+ * Changes no data. Rejects if a directory is missing, or has files that are not this copy's. Undefined: the former data can be neither kept nor,
+ * without `mayDelete`, deleted.
+ */
+export async function planRoom(
+  here: Installation,
+  layout: Layout,
+  mayDelete: boolean,
+  signal: AbortSignal,
+): Promise<Plan | undefined> {
   const { account, paths } = here;
   const isComplete = (await identityOf(here)) !== undefined;
   const earlier = isComplete
@@ -73,11 +81,10 @@ export async function planRoom(here: Installation, layout: Layout, signal: Abort
   const hasData = isComplete
     ? await isUsed(here, signal).catch(() => true)
     : (await account.namesIn(data)).length > 0;
-  return {
-    directories,
-    wal,
-    former: hasData ? { stamp: timeStamp(here), isKept: await canKeep(here, layout) } : undefined,
-  };
+  if (!hasData) return { directories, wal };
+  const isKept = await canKeep(here, layout);
+  if (!mayDelete && !(isKept && (await canRename(here, directories)))) return undefined;
+  return { directories, wal, former: { stamp: timeStamp(here), isKept } };
 }
 
 /** For a server that is stopped. Data that was never used has no entries in the result. */
@@ -132,6 +139,12 @@ async function expectDirectory({ account, paths }: Installation, path: string): 
     throw new Error(
       `the primary has a tablespace in ${path}; make that directory with \`install -d -m 700 -o ${paths.user} ${path}\``,
     );
+}
+
+async function canRename(here: Installation, directories: readonly string[]): Promise<boolean> {
+  for (const path of directories)
+    if ((await here.account.namesIn(path)).length > 0 && (await isMountPoint(here, path))) return false;
+  return true;
 }
 
 /** Directories on one file system share its space. */

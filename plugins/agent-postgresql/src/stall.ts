@@ -31,7 +31,7 @@ interface Suspicion {
 }
 
 /** `isFinal`: only a new copy helps. */
-type Finding = "streams" | { readonly problem: string; readonly isFinal?: true };
+type Finding = "streams" | { readonly problem: string; readonly isFinal?: true; readonly hasDiverged?: true };
 
 /** A position, or the segment at which a standby stands that takes no connection. */
 type Place = number | string;
@@ -39,6 +39,8 @@ type Place = number | string;
 export class Stall {
   /** See `CopyState.cannotFollow`. */
   cannotFollow: string | undefined;
+  /** See `CopyState.hasDiverged`. */
+  hasDiverged: true | undefined;
   /** Why the standby does not reach its source. */
   unreachable: string | undefined;
   private suspicion: Suspicion | undefined;
@@ -46,7 +48,7 @@ export class Stall {
   constructor(private readonly here: Installation) {}
 
   forget(): void {
-    this.suspicion = this.cannotFollow = this.unreachable = undefined;
+    this.suspicion = this.cannotFollow = this.hasDiverged = this.unreachable = undefined;
   }
 
   /** To be called every few seconds. A suspicion lasts until `place` changes, or the primary says that the standby streams. */
@@ -77,6 +79,7 @@ export class Stall {
     suspicion.isAsking = false;
     suspicion.proofs = found.isFinal ? suspicion.proofs + 1 : 0;
     this.unreachable = `it cannot stream from ${source.node}: ${found.problem}`;
+    this.hasDiverged = found.hasDiverged;
     this.cannotFollow = suspicion.proofs >= STALLED_PROBES ? found.problem : undefined;
   }
 
@@ -89,10 +92,14 @@ export class Stall {
     if (!hasRoom) return { problem: "it has no free connection for replication; raise max_wal_senders" };
     const log = await logOfPrimary(here, route, signal);
     const position = typeof place === "number" ? place : startOf(place, log.segmentBytes);
+    if (await this.hasBranchedOff(log, position))
+      return {
+        problem: `its timeline is not in the history of ${source.node}`,
+        isFinal: true,
+        hasDiverged: true,
+      };
     if (position < log.start)
       return { problem: `${source.node} does not have the log that it needs`, isFinal: true };
-    if (await this.hasBranchedOff(log, position))
-      return { problem: `its timeline is not in the history of ${source.node}`, isFinal: true };
     if ((suspicion.switches += 1) <= MOST_SWITCHES) await askPrimary(here, route, NEXT_SEGMENT, signal);
     return { problem: (await lastMessage(here, COMPLAINT)) ?? "the server's log names no cause" };
   }

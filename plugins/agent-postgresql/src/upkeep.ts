@@ -54,7 +54,12 @@ export class Upkeep {
           trouble: archive.trouble ?? profile?.trouble() ?? ofLimits,
           unreplicated: profile?.unreplicated(),
         }
-      : { lacks: this.comparison?.lacks(), cannotFollow: stall.cannotFollow, reason: stall.unreachable };
+      : {
+          lacks: this.comparison?.lacks(),
+          cannotFollow: stall.cannotFollow,
+          hasDiverged: stall.hasDiverged,
+          reason: stall.unreachable,
+        };
     return Object.fromEntries(Object.entries(found).filter(([, value]) => value !== undefined));
   }
 

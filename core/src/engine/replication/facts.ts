@@ -1,5 +1,5 @@
 // What a copy knows when it decides, what it tells the others, and the steps that it can take.
-import type { Confirmers, CopySource, CopyState, ReplicaState } from "../../ports/index.js";
+import type { Confirmers, CopySource, CopyState, Expendable, ReplicaState } from "../../ports/index.js";
 import { copyName } from "./copy-names.js";
 import { type Ballot, isSameBallot, type Ledger, type SyncSet } from "./sync-set.js";
 
@@ -41,6 +41,8 @@ export interface Note extends Ledger {
   readonly follows?: Ballot | undefined;
   /** The data is being replaced, and counts for nothing. */
   readonly replacing?: "rewind" | "copy" | undefined;
+  /** With `replacing`. Absent: the data may have acknowledged writes that the primary lacks, so it must be kept. */
+  readonly expendable?: Expendable | undefined;
   /** The other nodes that have reported `isForked`. */
   readonly forks?: readonly string[] | undefined;
   /** The resource has left the configuration, and has had no primary since. */
@@ -146,11 +148,16 @@ export type ReplicaStep =
   | { readonly kind: "stop"; readonly urgent: boolean }
   | { readonly kind: "follow"; readonly source: CopySource | undefined }
   | { readonly kind: "lead" | "confirm"; readonly confirmers: Confirmers }
-  | { readonly kind: "rewind" | "copy"; readonly source: CopySource; readonly ballot: Ballot }
+  | {
+      readonly kind: "rewind" | "copy";
+      readonly source: CopySource;
+      readonly ballot: Ballot;
+      readonly expendable: Expendable | undefined;
+    }
   | { readonly kind: "wait"; readonly state: ReplicaState; readonly why?: string | undefined };
 
-/** `promote`: see `forcedStep`. `copy`: the data is replaced, whatever it is. `restart`: of the primary, which stays that. */
-export type Order = "promote" | "copy" | "restart";
+/** `promote`: see `forcedStep`. `copy`: the data is replaced, whatever it is. `discard`: and deleted if it cannot be kept. `restart`: of the primary, which stays that. */
+export type Order = "promote" | "copy" | "discard" | "restart";
 
 /** What a daemon remembers between steps. Losing it costs only time. */
 export interface Memory {

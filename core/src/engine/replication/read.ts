@@ -47,6 +47,7 @@ export const readNote = fromJson(
     lineage: maybe(ballot),
     follows: maybe(ballot),
     replacing: maybe(oneOf("rewind", "copy")),
+    expendable: maybe(oneOf("all", "if-synchronous")),
   }),
 );
 

@@ -17,6 +17,7 @@
 // 3. A copy that is sealed for a ballot never confirms a write of a lower one.
 // 4. A copy that counts is a prefix of the log of its `lineage`. Data is replaced only while the sync set does not count on it.
 // 5. No election ends while a fork is known, or while a later sync set may have been lost. Only a forced promotion gives up a write.
+// 6. Data that may have an acknowledged write which the primary lacks is never rewound, and deleted only by an operator's order.
 import type { ReplicaState } from "../../ports/index.js";
 import { latestKnown, learnStep } from "./agreement.js";
 import { isOfFormerEra, mayHaveGoneOn } from "./electable.js";
@@ -49,7 +50,7 @@ import { givesWay, isFit } from "./fitness.js";
 import { isForked, noteStep } from "./own-data.js";
 import { handOverStep, hasSuccessor, mayResume, noteFollowers, primaryStep } from "./primary.js";
 import { Stall, whyStalled, whyUnconfirmed } from "./stall.js";
-import { catchUpStep, replaceStep, standbyStep } from "./standby.js";
+import { catchUpStep, isCopyOrdered, replaceStep, standbyStep } from "./standby.js";
 import { type Ballot, isSameBallot, type SyncSet } from "./sync-set.js";
 
 /** What a copy is doing during each step. Other steps are short, and change nothing that is shown. */
@@ -168,7 +169,7 @@ export class Replica {
     }
   }
 
-  /** `isPossible`: what `rewind` has returned. */
+  /** `isPossible`: false if `rewind` or `copy` has returned that. */
   done(step: ReplicaStep, { note, nowMs }: Facts, isPossible = true): void {
     const { memory } = this;
     if (step.kind !== "start") this.failures.succeeded(step.kind);
@@ -207,10 +208,11 @@ export class Replica {
 
   private saved(before: Note, note: Note): void {
     const { memory } = this;
-    if (note.replacing !== before.replacing) memory.replaced = undefined;
+    const isOrderTaken = isCopyOrdered(memory) && isCopyNoted(note, memory.order);
+    if (note.replacing !== before.replacing || isOrderTaken) memory.replaced = undefined;
     if (!isSameBallot(note.ballot, before.ballot)) memory.completeSinceMs = undefined;
     const isFounded = memory.isFounded && note.lineage !== before.lineage;
-    if (memory.order === "copy" ? note.replacing === "copy" : isFounded) memory.order = undefined;
+    if (isCopyOrdered(memory) ? isOrderTaken : isFounded) memory.order = undefined;
     if (isFounded) memory.isFounded = false;
   }
 
@@ -384,6 +386,10 @@ export class Replica {
         undefined;
     memory.source = "unknown";
   }
+}
+
+function isCopyNoted({ replacing, expendable }: Note, order: Memory["order"]): boolean {
+  return replacing === "copy" && (order === "copy" || expendable === "all");
 }
 
 /** Another copy is being elected, or may have been. */

@@ -1,5 +1,6 @@
 // What a copy does that is not to be the primary: it finds out whether its log is part of the present one, is rewound or copied if not, seals itself
 // for each new ballot, and follows.
+import type { Expendable } from "../../ports/index.js";
 import { confirmerOn } from "./copy-names.js";
 import { isSealed } from "./election.js";
 import {
@@ -22,35 +23,56 @@ import { ballotOf, forkOf, isSameBallot, type SyncSet } from "./sync-set.js";
 const NO_PRIMARY = "it gets its data when there is a primary";
 const FOREIGN = "it has data that is not known to be a copy of the cluster's";
 const FORKED = `${FOREIGN}, and may have writes that no other copy has`;
+const NO_ROOM =
+  "its data may have commits that the primary lacks, and cannot be kept beside a new copy; save what you need, and then add --replace-data to `systole recopy`";
 
 /** The step for data with which no server may be started. Undefined: it may be. */
 export function replaceStep(facts: Facts, syncSet: SyncSet, memory: Memory): ReplicaStep | undefined {
   const { self, note } = facts;
   const [data, primary] = [dataOf(facts), livePrimary(facts)];
+  if (isCopyOrdered(memory) && primary !== undefined) {
+    const known =
+      data === "incomplete" ? note.expendable : data === "current" ? expendableOfCurrent(facts) : undefined;
+    return replace(facts, "copy", memory.order === "discard" ? "all" : known);
+  }
   if (note.replacing === undefined) {
-    const isOrdered = memory.order === "copy" && primary !== undefined;
-    if (!isOrdered && (data === "current" || data === "earlier")) return undefined;
-    if (!isOrdered && data === "foreign")
+    if (data === "current" || data === "earlier") return undefined;
+    if (data === "foreign")
       return wait(
         "blocked",
         facts.copy.identity === syncSet.identity && facts.copy.isPrimary ? FORKED : FOREIGN,
       );
-    return replace(facts, "copy");
+    return replace(facts, "copy", undefined);
   }
   if (data !== "incomplete") return save(facts, { replacing: undefined });
-  if (memory.replaced === "impossible") return save(facts, { replacing: "copy" });
+  if (memory.replaced === "impossible")
+    return note.replacing === "rewind" ? save(facts, { replacing: "copy" }) : wait("blocked", NO_ROOM);
   if (memory.replaced !== undefined)
     return save(facts, { replacing: undefined, lineage: memory.replaced, copyId: undefined });
   if (primary === undefined) return wait("waiting", NO_PRIMARY);
   // The new data may lack the last writes that this copy has confirmed.
   if (confirmerOn(self, syncSet) !== undefined) return wait("waiting", `${primary.name} still counts on it`);
   const source = { ...sourceOf(primary, facts), port: primary.report.port };
-  return { kind: note.replacing, source, ballot: ballotOf(syncSet) };
+  return { kind: note.replacing, source, ballot: ballotOf(syncSet), expendable: note.expendable };
 }
 
-function replace(facts: Facts, replacing: "rewind" | "copy"): ReplicaStep {
+export function isCopyOrdered({ order }: Memory): boolean {
+  return order === "copy" || order === "discard";
+}
+
+/** Current data is a prefix of the primary's, unless something has happened that no election knows of. */
+function expendableOfCurrent({ copy }: Facts): Expendable | undefined {
+  return copy.hasDiverged === true ? undefined : "all";
+}
+
+function replace(
+  facts: Facts,
+  replacing: "rewind" | "copy",
+  expendable: Expendable | undefined,
+): ReplicaStep {
   if (livePrimary(facts) === undefined) return wait("waiting", NO_PRIMARY);
-  return save(facts, { replacing, copyId: facts.copy.copyId ?? "", lineage: undefined, follows: undefined });
+  const copyId = facts.copy.copyId ?? "";
+  return save(facts, { replacing, expendable, copyId, lineage: undefined, follows: undefined });
 }
 
 /** For a standby whose data is of an earlier term. */
@@ -59,12 +81,13 @@ export function catchUpStep(facts: Facts, syncSet: SyncSet, memory: Memory): Rep
   if (note.follows !== undefined && forkOf(note.follows, syncSet) !== undefined)
     return save(facts, { lineage: note.follows, follows: undefined });
   const fork = note.lineage && forkOf(note.lineage, syncSet);
-  if (fork === undefined) return replace(facts, "copy");
+  // No election connects its log with the present one, as after a forced promotion.
+  if (fork === undefined) return replace(facts, "copy", undefined);
   const draining = drainStep(facts, memory);
   if (draining !== undefined) return draining;
   if ((copy.position ?? Infinity) <= fork.position)
     return save(facts, { lineage: ballotOf(syncSet), follows: undefined });
-  return replace(facts, fork.isAmbiguous ? "copy" : "rewind");
+  return replace(facts, fork.isAmbiguous ? "copy" : "rewind", "if-synchronous");
 }
 
 /** For a standby whose data is current. */
@@ -77,7 +100,8 @@ export function standbyStep(facts: Facts, memory: Memory): ReplicaStep {
     // An election follows, for which it must be drained.
     if (leader?.report.isStopped === true)
       return drainStep(facts, memory) ?? wait("recovering", "there is no primary");
-    if (copy.cannotFollow !== undefined && livePrimary(facts) !== undefined) return replace(facts, "copy");
+    if (copy.cannotFollow !== undefined && livePrimary(facts) !== undefined)
+      return replace(facts, "copy", expendableOfCurrent(facts));
     const streams = leader?.report.followers?.[ownName(facts)] !== undefined;
     const why =
       livePrimary(facts) === undefined ? "there is no primary" : `it catches up with ${source.node}`;

@@ -203,6 +203,47 @@ it("waits for an operator after a switchover by hand, also while that node is of
   expect(await cluster.becomesWhole()).toBe(true);
 });
 
+it("deletes the writes that a forced promotion has given up only by an operator's order", async () => {
+  const { cluster, time, alpha, bravo } = await open("two nodes and a witness");
+  cluster.powerOff(alpha);
+  expect(await cluster.serves(20_000)).toBe(true);
+  cluster.powerOff(bravo);
+  const only = [...bravo.server.log];
+  restart(cluster, alpha);
+  await time.run(5000);
+  await cluster.acceptLoss(alpha);
+  bravo.server.hasRoom = false;
+  const expectKept = async (): Promise<void> => {
+    await time.run(20_000);
+    expect(cluster.view()?.copies[1]).toMatchObject({
+      state: "blocked",
+      why: expect.stringContaining("--replace-data"),
+    });
+    expect(bravo.server.log).toEqual(only);
+  };
+  restart(cluster, bravo);
+  await expectKept();
+  cluster.powerOff(bravo);
+  restart(cluster, bravo);
+  await expectKept();
+  void bravo.daemon?.replicas.order(SPEC.name, "copy");
+  await expectKept();
+  void bravo.daemon?.replicas.order(SPEC.name, "discard");
+  expect(await cluster.becomesWhole()).toBe(true);
+});
+
+it("needs neither room nor an operator after a failover, or to copy a standby again", async () => {
+  const { cluster, time, bravo, charlie } = await open("three nodes");
+  for (const { server } of cluster.nodes) server.hasRoom = false;
+  cluster.powerOff(bravo);
+  expect(await cluster.serves(15_000)).toBe(true);
+  restart(cluster, bravo);
+  const { copyId } = charlie.server;
+  void charlie.daemon?.replicas.order(SPEC.name, "copy");
+  await time.run(10_000);
+  expect([await cluster.becomesWhole(), charlie.server.copyId === copyId]).toEqual([true, false]);
+});
+
 it("serves a backup that was restored over an interrupted copy", async () => {
   const { cluster, time, alpha, bravo } = await open("two nodes and a witness");
   const backup = { identity: bravo.server.identity, copyId: "restored", isPrimary: true };

@@ -246,6 +246,7 @@ export class ReplicaKeeper {
   private async perform(step: ReplicaStep, facts: KnownFacts, signal: AbortSignal): Promise<boolean> {
     const { agent, spec } = this.target;
     if (step.kind === "rewind") return agent.rewind(spec, step.source, signal);
+    if (step.kind === "copy") return (await agent.copy(spec, step.source, signal, step.expendable)) !== false;
     if (step.kind === "start" && step.mayBeDormant && (await agent.keepDormant?.(spec, signal))) return true;
     if (step.kind === "start" && step.settingsFrom !== undefined)
       await agent.fetchSettings?.(spec, step.settingsFrom, signal).catch(() => undefined);
@@ -263,7 +264,6 @@ export class ReplicaKeeper {
     else if (step.kind === "found") await agent.found(spec, signal, step.isForced);
     else if (step.kind === "restart") await agent.restart?.(spec, signal);
     else if (step.kind === "follow") await agent.follow(spec, step.source, signal);
-    else if (step.kind === "copy") await agent.copy(spec, step.source, signal);
     else if ("confirmers" in step) await agent[step.kind](spec, step.confirmers, signal);
     return true;
   }

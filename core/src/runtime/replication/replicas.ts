@@ -30,8 +30,8 @@ export interface ReplicaDesk {
   /** The main process of this node's server. Undefined: none runs. */
   pidOf(resource: string): number | undefined;
   /**
-   * `promote`: this node's copy becomes the only one that counts, whatever is lost. `copy`: its data is replaced with the primary's. `restart`: the primary is
-   * restarted where it is. Resolves when that has begun, or was refused.
+   * `promote`: this node's copy becomes the only one that counts, whatever is lost. `copy`: its data is replaced with the primary's. `discard`: also if
+   * that deletes writes which no other copy has. `restart`: the primary is restarted where it is. Resolves when that has begun, or was refused.
    */
   order(resource: string, order: Order): Promise<Answer>;
 }
@@ -172,7 +172,7 @@ function refusalOf({ facts, report, target }: ReplicaKeeper, order: Order): stri
     if (target.agent.restart === undefined) return "its agent cannot restart a primary";
     return primary === self ? undefined : `${self} does not have the primary`;
   }
-  if (order === "copy") {
+  if (order === "copy" || order === "discard") {
     if (primary === self) return `${self} has the primary`;
     const outage = livePrimary(facts)?.report.outage;
     if (outage !== undefined && report?.mayLead === true)

@@ -70,7 +70,7 @@ export async function noteRemoval(store: Store, resource: string, hasLatestData:
 
 /** For a node whose daemon has not started yet: an operator agrees that its data is replaced with the primary's. */
 export function permitCopy(store: Store, resource: string): Promise<void> {
-  return saveNote(store, resource, { ballot: NO_BALLOT, replacing: "copy" });
+  return saveNote(store, resource, { ballot: NO_BALLOT, replacing: "copy", expendable: "all" });
 }
 
 /** The longest name that a store takes. */

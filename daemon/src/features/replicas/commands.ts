@@ -12,6 +12,7 @@ While the group is disabled, it only chooses the data that counts, such as a res
 
 const RECOPY_HELP = `
 The node copies in the background, and goes on after Ctrl-C or --timeout. It keeps its former data if its disk has room.
+Without room it deletes that data only if the primary is known to have all its commits, or with --replace-data.
 `;
 
 export const commands: Commands = (program, terminal, machine) => {
@@ -27,6 +28,10 @@ export const commands: Commands = (program, terminal, machine) => {
     .argument(...NAME)
     .argument("<node>", "the node whose data is replaced")
     .option("--yes", "do not ask, even if the node has data that is not the cluster's")
+    .option(
+      "--replace-data",
+      "delete the former data if it cannot be kept, even with commits that only it has",
+    )
     .addHelpText("after", RECOPY_HELP)
     .action(async (name: string, node: string, options: OrderOptions) =>
       (await import("./orders.js")).recopy(machine, name, node, options, terminal),

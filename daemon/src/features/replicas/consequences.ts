@@ -82,7 +82,7 @@ export function lossesOf(target: Target): readonly string[] {
       : [
           `Make sure that ${missing.join(" and ")} ${missing.length > 1 ? "are" : "is"} off: a primary that still runs there accepts writes that are lost too.`,
         ]),
-    `All other copies are replaced with that of ${node}${kept && `; that on ${kept} only by \`systole recopy\``}.`,
+    `All other copies are replaced with that of ${node}${kept && `; that on ${kept} only by \`systole recopy\``}. Each keeps its former data, or waits if it has no room for that.`,
   ];
 }
 

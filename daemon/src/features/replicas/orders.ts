@@ -15,12 +15,18 @@ import type { StatusDocument } from "../../node/status/status-schema.js";
 import { lossesOf, mayLoseOf, type Target, targetOf, whyNotCopied, whyNotPromoted } from "./consequences.js";
 import type { Order } from "./replica-service.js";
 
-export type OrderOptions = OperateOptions & { readonly acceptLoss?: boolean; readonly yes?: boolean };
+export interface OrderOptions extends OperateOptions {
+  readonly acceptLoss?: boolean;
+  readonly replaceData?: boolean;
+  readonly yes?: boolean;
+}
 
 /** Longer than the node waits for its copy to begin. */
 const ORDER_MS = 70_000;
 const LOOK_EVERY_MS = 200;
 const TELL_EVERY_MS = 2000;
+/** Until then, a copy that is shown as blocked may have left that state already. */
+const BLOCKED_MS = 10_000;
 
 export function promote(
   machine: Machine,
@@ -70,10 +76,11 @@ export function recopy(
       await askCosts(machine, options.runDir, self, [{ how: "ban", name: copy.node, group }]),
       terminal.err,
     );
-    if (options.yes !== true && canAsk(machine, options)) {
+    const isAgreed = options.yes === true || options.replaceData === true;
+    if (!isAgreed && canAsk(machine, options)) {
       const question = `${copyText(group, copy)}. Replace its data with that of ${primary}?`;
       if (!(await agrees(machine, sanitize(question)))) return unchanged("you have not agreed");
-    } else if (options.yes !== true && copy.state === "blocked")
+    } else if (!isAgreed && copy.state === "blocked")
       return unchanged(`${copyText(group, copy)}; to replace that data, add --yes`);
     const answer = await order(machine, "recopy", target, options);
     if (!answer.ok) return answer;
@@ -131,9 +138,9 @@ async function order(
   machine: Machine,
   kind: Order["kind"],
   { replication, copy }: Target,
-  { runDir }: OrderOptions,
+  { runDir, replaceData }: OrderOptions,
 ): Promise<Result> {
-  const input: Order = { kind, resource: replication.resource, author: newAuthor(machine) };
+  const input: Order = { kind, resource: replication.resource, author: newAuthor(machine), replaceData };
   const answer = checked(await askNode(machine, runDir, copy.node, "replicas", input, ORDER_MS), PeerAnswer);
   if (answer.ok)
     return answer.value.ok || answer.value.mayStillHappen ? answer.value : unchanged(answer.value.reason);
@@ -160,12 +167,14 @@ async function follow(
   { runDir, timeout, json }: OrderOptions,
   { err }: Terminal,
 ): Promise<Result> {
-  const untilMs = machine.clock.nowMs() + timeout * 1000;
+  const [beganMs, untilMs] = [machine.clock.nowMs(), machine.clock.nowMs() + timeout * 1000];
   for (let told = { text: "", atMs: -Infinity }; ; await pause(machine.clock, LOOK_EVERY_MS)) {
     const { status } = await ownStatus(machine, runDir);
     const [now, atMs] = [targetOf(group, node, status), machine.clock.nowMs()];
     if (typeof now !== "string" && isDone(now, status)) return done(success);
     const text = typeof now === "string" ? now : copyText(group, now.copy);
+    if (typeof now !== "string" && now.copy.state === "blocked" && atMs - beganMs >= BLOCKED_MS)
+      return { ok: false, reason: text };
     if (atMs >= untilMs)
       return {
         ok: false,

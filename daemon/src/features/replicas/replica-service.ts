@@ -9,16 +9,22 @@ const Order = v.object({
   kind: v.picklist(["promote", "recopy", "restart"]),
   resource: v.string(),
   author: Author,
+  /** With `recopy`: see `--replace-data`. */
+  replaceData: v.optional(v.boolean()),
 });
 export type Order = v.InferOutput<typeof Order>;
 
 export const replicaService: Service<Order> = {
   input: Order,
   forReaders: () => false,
-  async answer({ kind, resource, author: { user } }, { handle, model, log, from }): Promise<Answer> {
+  async answer(
+    { kind, resource, author: { user }, replaceData },
+    { handle, model, log, from },
+  ): Promise<Answer> {
     const fields = { kind, name: resource, node: model().self, from, ...(user !== undefined && { user }) };
     logEvent(log, newEvent("operator.requested", fields));
-    const answer = (await handle.replicas?.order(resource, kind === "recopy" ? "copy" : kind)) ?? {
+    const order = kind !== "recopy" ? kind : replaceData === true ? "discard" : "copy";
+    const answer = (await handle.replicas?.order(resource, order)) ?? {
       ok: false,
       reason: `${resource} is not a replicated resource`,
     };

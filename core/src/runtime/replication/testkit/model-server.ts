@@ -40,6 +40,8 @@ export class ModelServer {
   restartsAs: "stopped" | "starting" | undefined;
   /** See `CopyState`. */
   lacks: string | undefined;
+  /** It could keep its former data beside a new copy. */
+  hasRoom = true;
   private isDormant = false;
   private applied = 0;
   private source: CopySource | undefined;
@@ -155,7 +157,10 @@ export class ModelServer {
           if (this.state === "stopped") refuse("the server has ended");
       },
       rewind: (_, source, signal) => this.replace(source, signal, true),
-      copy: async (_, source, signal) => void (await this.replace(source, signal, false)),
+      copy: async (_, source, signal, expendable) => {
+        const mustKeep = expendable === undefined && this.isUsed && this.identity !== undefined;
+        return mustKeep && !this.hasRoom ? false : void (await this.replace(source, signal, false));
+      },
     };
   }
 
