@@ -11,7 +11,7 @@ import {
   stateDir,
 } from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
-import type { DeleteOptions, InviteOptions } from "./edit-members.js";
+import type { DeleteOptions, InviteOptions, ReplaceOptions } from "./edit-members.js";
 import type { JoinOptions } from "./join.js";
 import type { LeaveOptions } from "./leave.js";
 
@@ -29,6 +29,11 @@ The groups go to other nodes, and one of those deletes this node. Then the units
 that it has replaced come back, and the cluster's configuration, keys and state are deleted here.
 Run it again after an interruption, and on a machine that \`systole node delete\` has removed.
 `;
+
+const ACCEPT_LOSS = [
+  "--accept-loss",
+  "go on even if no other node has the last commits of a database",
+] as const;
 
 const members = () => import("./edit-members.js");
 
@@ -108,12 +113,14 @@ const nodeCommands: Commands = (node, terminal, machine) => {
       "revoke the key of a dead node, and print the line with which a new machine joins under its name",
     )
     .argument("<node>", "as `systole status` shows it")
-    .action(async (name: string, options: InviteOptions) =>
+    .option(...ACCEPT_LOSS)
+    .action(async (name: string, options: ReplaceOptions) =>
       (await members()).replaceNode(machine, name, options, terminal),
     );
   addOperation(node, "delete", "stop nodes for good, and remove them with their keys")
     .argument("<node...>", "names as `systole status` shows them")
     .option("--force", "go on without a majority; only for machines that you know to be off for good")
+    .option(...ACCEPT_LOSS)
     .option("--yes", "ask no questions")
     .action(async (names: readonly string[], options: DeleteOptions) =>
       (await members()).deleteNodes(machine, names, options, terminal),

@@ -10,7 +10,7 @@ import { askDaemon } from "../../node/control/control-client.js";
 import { type OperateOptions, printResult, requestOperation } from "../../node/control/operate.js";
 import { whyNoMachine } from "../../node/control/policy-request.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
-import { askCosts, warnOf } from "../../node/peers/ask-forecast.js";
+import { askCosts, commitsAtStake, warnOf } from "../../node/peers/ask-forecast.js";
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRollingEdit } from "../jobs/index.js";
@@ -124,15 +124,33 @@ async function addMajority(machine: Machine, runDir: string): Promise<boolean> {
   throw new Error(`the cluster needs a quorum before it grows, and none was added: ${reason}`);
 }
 
+/** Warns of what the deletion of these nodes costs. Resolves to a refusal if that includes commits, unless the operator accepts their loss. */
+async function whyNotDeleted(
+  machine: Machine,
+  names: readonly string[],
+  status: StatusDocument,
+  { runDir, acceptLoss }: Pick<DeleteOptions, "runDir" | "acceptLoss">,
+  { err }: Terminal,
+): Promise<string | undefined> {
+  const losses = names.map((name) => ({ how: "deleted", name }) as const);
+  const costs = await askCosts(machine, runDir, status.node, losses);
+  const stake = acceptLoss === true ? undefined : commitsAtStake(costs, status);
+  if (stake === undefined) return void warnOf(costs, err);
+  return `nothing was changed: ${stake}. Let another replica catch up first; to give those commits up, add --accept-loss`;
+}
+
+export type ReplaceOptions = InviteOptions & Pick<DeleteOptions, "acceptLoss">;
+
 export function replaceNode(
   machine: Machine,
   written: string,
-  options: InviteOptions,
+  options: ReplaceOptions,
   terminal: Terminal,
 ): Promise<number> {
   return report(machine.clock, "node replace", options, terminal, async (): Promise<Outcome> => {
     const name = written.toLowerCase();
-    const { node: self, nodes, fencing = [] } = await statusOf(machine, options.runDir);
+    const status = await statusOf(machine, options.runDir);
+    const { nodes, fencing = [] } = status;
     const members = nodes.filter(({ kind }) => kind === "normal");
     const state = members.find((node) => node.name === name)?.state;
     if (state === undefined)
@@ -151,7 +169,8 @@ export function replaceNode(
     const others = members.flatMap((node) => (node.name === name ? [] : node.name));
     const answers = await askNodes(machine, options.runDir, "nodes", { ask: "members" }, { nodes: others });
     expectAll(answers, "the new machine must hear every other node, so start it, or restore the connection");
-    warnOf(await askCosts(machine, options.runDir, self, [{ how: "deleted", name }]), terminal.err);
+    const refusal = await whyNotDeleted(machine, [name], status, options, terminal);
+    if (refusal !== undefined) throw new Error(refusal);
     const invited = await invitation(machine, options, await givenTokens(machine, options, terminal));
     const isRevoked = await vacate(machine, name, answers, options.runDir);
     const sentences = [
@@ -192,6 +211,7 @@ async function vacate(
 
 export interface DeleteOptions extends OperateOptions {
   readonly force?: boolean;
+  readonly acceptLoss?: boolean | undefined;
   readonly yes?: boolean;
 }
 
@@ -204,9 +224,15 @@ export function deleteNodes(
   const { runDir, force, yes = false } = options;
   const names = written.map((name) => name.toLowerCase());
   const work = async (): Promise<Answer> => {
-    const { node: self, nodes } = await statusOf(machine, runDir);
-    const losses = names.map((name) => ({ how: "deleted", name }) as const);
-    warnOf(await askCosts(machine, runDir, self, losses), terminal.err);
+    const status = await statusOf(machine, runDir);
+    const { node: self, nodes } = status;
+    const heard = nodes.flatMap(({ name, kind, state }) =>
+      kind === "normal" && (state === "active" || name === self) ? name : [],
+    );
+    // `--force` says that the machines are off for good, so their commits are gone already.
+    const acceptLoss = options.acceptLoss ?? (force === true && !names.some((name) => heard.includes(name)));
+    const refusal = await whyNotDeleted(machine, names, status, { runDir, acceptLoss }, terminal);
+    if (refusal !== undefined) return { ok: false, reason: refusal, changed: false };
     const question = `If ${names.join(" or ")} still runs, two clusters will serve the same groups, and what was changed there is lost. Have you made sure that each is off?`;
     if (force === true && (await confirmation(machine, { yes }, false)(question)) !== true)
       return { ok: false, reason: "cancelled; nothing was changed", changed: false };
@@ -219,9 +245,6 @@ export function deleteNodes(
     const request = { command: "node", edit: { kind: "delete", nodes: names }, stop: true, force } as const;
     const answer = await requestOperation(machine, request, options, terminal);
     if (!answer.ok) return answer;
-    const heard = nodes.flatMap(({ name, kind, state }) =>
-      kind === "normal" && (state === "active" || name === self) ? name : [],
-    );
     const machines = names.filter(
       (name) => !nodes.some((node) => node.name === name && node.kind === "arbiter"),
     );

@@ -79,12 +79,12 @@ function promiseOf({ model, handle }: ServiceContext): string {
     : quorumSentence(model());
 }
 
-/** It ignores the signal of the call, because the caller's daemon ends halfway. */
+/** It ignores the signal of the call, because the caller's daemon ends halfway. `leave` has refused a loss of commits already, unless it was forced. */
 async function deleteCaller(
   timeout: number,
   { machine, from, directories }: ServiceContext,
 ): Promise<unknown> {
-  const options = ["--json", "--timeout", String(timeout), "--run-dir", directories.run];
+  const options = ["--json", "--accept-loss", "--timeout", String(timeout), "--run-dir", directories.run];
   const { document, stderr } = await runSystole(machine, ["node", "delete", ...options, "--", from], {
     timeoutMs: timeout * 1000 + SUBPROCESS_TIMEOUT_MS,
   });

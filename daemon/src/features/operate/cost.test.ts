@@ -11,7 +11,7 @@ import { sampleStatus } from "../../testkit/sample-status.js";
 import { TemporarySocket } from "../../testkit/temporary-socket.js";
 
 /** The warnings of a command that reaches the daemon. Without `forecasts` in the status the daemon has no services. */
-async function warningsOf(line: string, status: ClusterStatus): Promise<string> {
+async function warningsOf(line: string, status: ClusterStatus, isRefused = false): Promise<string> {
   const [daemon, terminal] = [new TemporarySocket(), recordingTerminal()];
   onTestFinished(() => daemon.close());
   const request = vi.fn<() => Promise<Answer>>(async () => ({ ok: true, reason: "done" }));
@@ -30,7 +30,8 @@ async function warningsOf(line: string, status: ClusterStatus): Promise<string> 
   };
   await daemon.open(handle, { services, requests: { editNodes: request } });
   const ended = runCommandLine(machine, [...line.split(" "), "--run-dir", daemon.runDirectory], terminal);
-  await expect.poll(() => request.mock.calls.length, { interval: 5 }).toBe(1);
+  if (isRefused) expect([await ended, request.mock.calls]).toEqual([1, []]);
+  else await expect.poll(() => request.mock.calls.length, { interval: 5 }).toBe(1);
   if (line === "stop") await daemon.close();
   await ended;
   return terminal.written.err.replace(/^systole stop:.*\n/m, "");
@@ -63,7 +64,16 @@ it.each<[string, Scene, RegExp]>([
   ["ban db bravo", ONE, /afterwards no node would serve db, web without alpha/],
   ["maintenance off db", FORKED, /does not serve until `systole promote db bravo`/],
   ["maintenance off", { copies: { bravo: { state: "blocked" } } }, /^$/],
-  ["node delete alpha --force", NONE, /the other copies of db may lack the last writes of alpha/],
+  ["node delete alpha --accept-loss", NONE, /the other copies of db may lack the last writes of alpha/],
 ])("says what %s costs a database with %j", async (line, scene, warning) => {
   expect(await warningsOf(line, replicatedStatus(scene))).toMatch(warning);
 });
+
+it.each(["", " --yes", " --yes --force"])(
+  "refuses `node delete%s` of the only current copy",
+  async (flags) => {
+    expect(await warningsOf(`node delete alpha${flags}`, replicatedStatus(NONE), true)).toMatch(
+      /may lack the last writes of alpha.*--accept-loss/s,
+    );
+  },
+);

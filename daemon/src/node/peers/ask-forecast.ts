@@ -2,6 +2,7 @@
 import type { Loss } from "@systole/core";
 import type { Machine } from "../../kit/machine.js";
 import { type Output, sanitize } from "../../kit/terminal.js";
+import type { StatusDocument } from "../status/status-schema.js";
 import { askNode, unlessDaemonIsDown } from "./ask-nodes.js";
 import type { Cost } from "./forecast-service.js";
 
@@ -14,6 +15,16 @@ export async function askCosts(
 ): Promise<readonly Cost[] | undefined> {
   const answer = await unlessDaemonIsDown(askNode(machine, runDirectory, self, "forecast", losses));
   return answer?.ok === true ? ((answer.value as readonly Cost[] | null) ?? undefined) : undefined;
+}
+
+/** Why a command must not delete nodes without the operator's consent to a loss. Undefined: the forecast says that no commit would be lost. */
+export function commitsAtStake(
+  costs: readonly Cost[] | undefined,
+  { replication = [] }: Pick<StatusDocument, "replication">,
+): string | undefined {
+  if (costs === undefined)
+    return replication.length === 0 ? undefined : "the daemon cannot tell whether commits would be lost";
+  return costs.flatMap(({ of, text }) => (of === "commits" ? text : [])).join("; ") || undefined;
 }
 
 export function warnOf(costs: readonly Pick<Cost, "text">[] | undefined, err: Output): void {

@@ -63,8 +63,10 @@ async function costsOf(
   const untilMs = clock.nowMs() + SPARES_MS;
   const taken = losses.map(({ name }) => name);
   const after = await forecastAfter(losses);
+  // A copy that is only stopped keeps its commits, and no other is promoted without them.
+  const takesData = losses.some(({ how }) => how === "deleted" || how === "lost");
   const costs = [
-    ...directCosts(after, taken.join(" and ")),
+    ...directCosts(after, taken.join(" and ")).filter(({ of }) => of !== "commits" || takesData),
     ...replication.flatMap((one) => ofSwitchover(one, after)),
   ];
   // The quorum of the smaller cluster is another one, which `node delete` describes.
