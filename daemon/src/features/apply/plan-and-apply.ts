@@ -17,10 +17,11 @@ import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon } from "../../node/control/control-client.js";
 import { printResult, requestOperation, type OperateOptions } from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
+import { askCosts, commitsAtStake } from "../../node/peers/ask-forecast.js";
 import { isPath } from "../../node/plugins/locate-plugin.js";
 import type { SettingChange } from "../../node/reconfigure/change-log.js";
 import { NEEDS_RESTART } from "../../node/reconfigure/configuration-change.js";
-import { settingsOf } from "../../node/reconfigure/edit-systole-yaml.js";
+import { addressesIn, settingsOf } from "../../node/reconfigure/edit-systole-yaml.js";
 import { maskedChange } from "../../node/reconfigure/masked-change.js";
 import { REPLACES } from "../../node/reconfigure/plan-document.js";
 import { entriesIn } from "../../node/reconfigure/plugin-copies.js";
@@ -241,7 +242,27 @@ async function carryOut(
   if (settings === undefined || !isPossible(shown)) return request();
   if (force !== true && options.isRollback !== true && isCutShort(settings))
     return { ok: false, reason: CUT_SHORT };
+  const stake = await commitsOfDeletedNodes(machine, settings, options.runDir);
+  if (stake !== undefined)
+    return {
+      ok: false,
+      reason: `nothing was changed: ${stake}. To give those commits up, run \`systole node delete NODE --accept-loss\` first`,
+    };
   return (await loadApplySettings()).applyWhole(machine, settings, { ...options, show }, request);
+}
+
+/** Undefined: the file deletes no node that may have the only copy of a commit. */
+async function commitsOfDeletedNodes(
+  machine: Machine,
+  { file, running, status }: SettingsPlan,
+  runDir: string,
+): Promise<string | undefined> {
+  const staying = addressesIn(file.text);
+  const losses = [...addressesIn(running.text).keys()]
+    .filter((name) => !staying.has(name))
+    .map((name) => ({ how: "deleted", name }) as const);
+  if (losses.length === 0 || status.replication === undefined) return undefined;
+  return commitsAtStake(await askCosts(machine, runDir, status.node, losses), status);
 }
 
 /** The daemon takes over no start settings itself. Where a job can bring them to all nodes, they are no obstacle. */
