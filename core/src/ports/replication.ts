@@ -20,6 +20,18 @@ export interface Confirmers {
   readonly count: number;
 }
 
+/** The addresses that concern a replicated service. Each node has one for each network, or only its name if the configuration has none. */
+export interface ReplicaNetwork {
+  readonly own: readonly string[];
+  readonly peers: readonly string[];
+  /** The `sourceAddresses` of the other copies. */
+  readonly peerSources: readonly string[];
+  /** The VIPs that may come to this node for the service, among the arguments of other resources in their groups. */
+  readonly virtual: readonly string[];
+  /** Whether another node runs a release before 2.0. Undefined: one has not said yet. */
+  readonly hasEarlierRelease: boolean | undefined;
+}
+
 /**
  * What the cluster knows of data that is about to be replaced. `all`: the primary has all of it, or an operator has given it up. `if-synchronous`: the
  * primary lacks only writes that no standby has confirmed, so no client knows of them unless the service acknowledges writes on its own.
@@ -75,6 +87,10 @@ export interface CopyState {
   readonly obstacle?: string;
   /** What takes effect only when the server is restarted, such as a setting or a new version. */
   readonly restartFor?: string;
+  /** Its server lacks an address of its `ReplicaNetwork`. It is restarted at once, a primary in place, which needs `restart`. */
+  readonly mustRestart?: boolean;
+  /** The addresses from which this node connects to the others, as far as the configuration does not list them. */
+  readonly sourceAddresses?: readonly string[];
   /** A fault that another primary would not mend, such as an archive that takes no log, as a sentence. */
   readonly trouble?: string;
   /** Of a primary: a short text for the `upkeep` of its standbys, which is called whenever it changes. */
@@ -94,8 +110,8 @@ export interface CopyState {
  * The methods below are idempotent, and reject with a sentence for operators when they fail; they are then repeated. One runs at a time, beside `inspect`.
  */
 export interface ReplicatingAgent extends ResourceAgent {
-  /** Asked at least every second, so it must be cheap. Returns within a few seconds. */
-  inspect(resource: ResourceSpec, signal: AbortSignal): Promise<CopyState>;
+  /** Asked at least every second, so it must be cheap. Returns within a few seconds. `network` holds for the calls that follow. */
+  inspect(resource: ResourceSpec, signal: AbortSignal, network?: ReplicaNetwork): Promise<CopyState>;
   /** Prepares the data of a stopped server to be the first copy, or, if `isForced`, the only one that counts from now on. */
   found(resource: ResourceSpec, signal: AbortSignal, isForced?: boolean): Promise<void>;
   /**

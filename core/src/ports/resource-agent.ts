@@ -240,7 +240,7 @@ export interface FilesCapability {
   reload?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
 }
 
-/** Takes part in `systole init`, `add`, `check`, `join` and `leave`. The contract calls neither `admit` nor `release`, which concern the whole machine. */
+/** Takes part in `systole init`, `add`, `check`, `join` and `leave`. The contract does not call `admit`, `brief` and `release`, which concern the whole machine. */
 export interface SetupCapability {
   /**
    * For `systole init --service NAME` and `add`: finds the service on this machine. `instance` is what follows an `@` in the name. Changes nothing, and
@@ -249,9 +249,16 @@ export interface SetupCapability {
   propose?(instance: string | undefined, signal: AbortSignal): Promise<ServiceProposal>;
   /**
    * For `systole join`, before the machine becomes a node. `nodes`: the addresses of the others. Changes no data, and rejects with a sentence if the
-   * service could not run here beside theirs.
+   * service could not run here beside theirs. `briefing`: what `brief` has returned.
    */
-  admit?(resource: ResourceSpec, nodes: readonly string[], signal: AbortSignal): Promise<Admission>;
+  admit?(
+    resource: ResourceSpec,
+    nodes: readonly string[],
+    signal: AbortSignal,
+    briefing?: string,
+  ): Promise<Admission>;
+  /** On the inviting node: what `admit` needs to know of the service, which may refuse a machine that is no node yet. `nodes`: the addresses of all. */
+  brief?(resource: ResourceSpec, nodes: readonly string[], signal: AbortSignal): Promise<string>;
   /**
    * Gives a stopped service back to its machine: for `systole leave`, when `init` is undone, and when a replicated resource is removed. Returns
    * sentences about what the operator finds there now.

@@ -1,7 +1,7 @@
 // The only way to the files, programs and processes of the account that runs a server. Whatever that account owns or can name is touched by a process
 // that has become the account. The linter keeps the other files of the agent from the file system and from other processes.
 //
-// Root itself does only this, all of it here:
+// Root itself does only this, all of it here, apart from the network (see network.ts):
 // - It reads /proc, asks for the account's numbers, and calls systemctl.
 // - It makes or removes an empty directory that the parameters name, in a directory of root.
 // - It reads the password, from a file that the account cannot replace or has opened.

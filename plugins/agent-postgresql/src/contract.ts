@@ -47,7 +47,10 @@ const TIMEOUTS = ["statement", "lock", "idle_session", "idle_in_transaction_sess
 
 export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
   server: [
-    { names: ["listen_addresses"], value: "*", why: "the cluster's address comes and goes" },
+    {
+      names: ["listen_addresses"],
+      why: "it has your addresses, those of the node, and the VIPs of the database",
+    },
     {
       names: ["ssl"],
       value: "on",
@@ -122,8 +125,8 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
   ],
   default: [
     {
-      names: ["max_slot_wal_keep_size"],
-      why: "a quarter of the disk. A standby that falls further behind is copied anew. It also bounds your own slots",
+      subject: "a limit for Systole's own slots",
+      why: "a quarter of the disk, unless you set `max_slot_wal_keep_size`. A standby that falls further behind is copied anew",
     },
     { names: ["wal_keep_size"], why: "4 % of the disk, at most 512 MB, for a rewind" },
   ],
@@ -185,7 +188,10 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
       warns: is("off"),
       why: "a former primary is copied anew instead of rewound unless it is on",
     },
-    { subject: "`pg_hba.conf`", why: "the server must be able to load it" },
+    {
+      subject: "`pg_hba.conf`",
+      why: "the server must be able to load it. `init` refuses a rule without a password that only `listen_addresses` or `ssl` keeps narrow",
+    },
     { subject: "tablespaces", why: "pg_basebackup cannot copy one inside the data directory" },
     { subject: "the database `postgres`", why: "it must exist" },
     { subject: "options of a server that runs before `init`", why: "they must be in its files too" },
@@ -249,8 +255,11 @@ export function termsOf(rule: keyof typeof RULES, version = 0): readonly (readon
     .flatMap((term) => (term.names ?? []).map((name) => [name, term] as const));
 }
 
+/** Without the settings whose value depends on the cluster. */
 export function pinned(rule: "server" | "session" | "connection", version?: number): Settings {
-  return Object.fromEntries(termsOf(rule, version).map(([name, { value = "" }]) => [name, value]));
+  return Object.fromEntries(
+    termsOf(rule, version).flatMap(([name, { value }]) => (value === undefined ? [] : [[name, value]])),
+  );
 }
 
 export function isUnder(rule: keyof typeof RULES, name: string): boolean {

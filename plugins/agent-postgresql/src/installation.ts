@@ -10,6 +10,7 @@ import {
   type ResourceSpec,
 } from "@systole/sdk";
 import { Account, type RunOptions } from "./account.js";
+import { Network } from "./network.js";
 
 const parameter = (name: string, title: string, more: Partial<AgentParameter> = {}): AgentParameter => ({
   name,
@@ -91,6 +92,7 @@ export class Installation {
   readonly account: Account;
   /** Programs run only through `account`. */
   readonly host: Omit<Host, "processes">;
+  readonly network: Network;
   private major: number | undefined;
 
   constructor(
@@ -99,6 +101,7 @@ export class Installation {
   ) {
     this.account = new Account(paths.user, paths.work, processes);
     this.host = host;
+    this.network = new Network(host.clock);
   }
 
   /** Runs one of PostgreSQL's programs. */

@@ -12,7 +12,7 @@ import { Progress } from "./progress.js";
 import { lastComplaint } from "./server-log.js";
 import { type ServerState, STATE } from "./server-state.js";
 import { type Ask, NoAnswer, Session } from "./session.js";
-import { giveUpLog } from "./slots.js";
+import { giveUpLog, SLOT_SHARE } from "./slots.js";
 import { isSegment, walPath } from "./wal.js";
 
 const ANSWER_MS = 2000;
@@ -173,8 +173,11 @@ export class Observer {
     for (const path of [walPath(here.paths), here.paths.data]) {
       const { freeBytes, totalBytes } = await spaceAt(here, path);
       const isTight = freeBytes < Math.min(TIGHT_SPACE_BYTES, totalBytes / 10) && path !== here.paths.data;
-      const ask: Ask = (text) => session.rows(postmaster, text, timeLimit(ANSWER_MS, signal));
-      if (isTight && (await giveUpLog(ask).catch(() => false)))
+      const isOverLimit = (this.last?.heldBytes ?? 0) > totalBytes * SLOT_SHARE && path !== here.paths.data;
+      const ask: Ask = (text, values) => session.rows(postmaster, text, timeLimit(ANSWER_MS, signal), values);
+      const gives = (mostBytes?: number): Promise<boolean> =>
+        giveUpLog(here, ask, mostBytes).catch(() => false);
+      if ((isTight && (await gives())) || (isOverLimit && (await gives(totalBytes * SLOT_SHARE))))
         void freeing.run((limit) => Session.once(here, postmaster, "postgres", limit)("checkpoint"));
       if (freeBytes < Math.min(LOW_SPACE_BYTES, totalBytes / 20) && !freeing.isRunning())
         return { obstacle: `the disk of ${path} is nearly full` };

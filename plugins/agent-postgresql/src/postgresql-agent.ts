@@ -8,6 +8,7 @@ import {
   type Expendable,
   type OperationResult,
   type Release,
+  type ReplicaNetwork,
   type ReplicatingAgent,
   type ResourceSpec,
   type ServiceNeeds,
@@ -23,7 +24,7 @@ import { type Host, Installation, pathsOf } from "./installation.js";
 import { findPostmaster, loadCopies, send } from "./postmaster.js";
 import { Replacement } from "./replacement.js";
 import { Server } from "./server.js";
-import { admit, problemsOf, propose, release, remarksOf } from "./setup.js";
+import { admit, askForFacts, problemsOf, propose, release, remarksOf } from "./setup.js";
 import { Upkeep } from "./upkeep.js";
 
 interface Copy {
@@ -65,10 +66,11 @@ export class PostgresqlAgent implements ReplicatingAgent {
     return this.operation(resource, signal, () => Promise.resolve());
   }
 
-  async inspect(resource: ResourceSpec, signal: AbortSignal): Promise<CopyState> {
-    const { server, replacement, upkeep } = this.copyOf(resource);
-    const state = await server.observer.inspect(signal);
-    if (state.server === "running") return { ...state, ...upkeep.findings(state.isPrimary === true) };
+  async inspect(resource: ResourceSpec, signal: AbortSignal, network?: ReplicaNetwork): Promise<CopyState> {
+    const { here, server, replacement, upkeep } = this.copyOf(resource);
+    if (network !== undefined) here.network.learn(network);
+    const state = { ...(await server.observer.inspect(signal)), sourceAddresses: here.network.sources };
+    if (state.server === "running") return { ...state, ...upkeep.findings(state) };
     if (state.server !== "stopped") return state;
     const [progress, dormant] = [await replacement.job.progress(), await server.dormant.state()];
     const { reason: _reason, ...ofData } = state;
@@ -184,8 +186,17 @@ export class PostgresqlAgent implements ReplicatingAgent {
     return propose(instance, this.host, signal);
   }
 
-  async admit(resource: ResourceSpec, nodes: readonly string[], signal: AbortSignal): Promise<Admission> {
-    return admit(this.copyOf(resource).here, nodes, signal);
+  async admit(
+    resource: ResourceSpec,
+    nodes: readonly string[],
+    signal: AbortSignal,
+    briefing?: string,
+  ): Promise<Admission> {
+    return admit(this.copyOf(resource).here, nodes, briefing, signal);
+  }
+
+  async brief(resource: ResourceSpec, nodes: readonly string[], signal: AbortSignal): Promise<string> {
+    return JSON.stringify(await askForFacts(this.copyOf(resource).here, nodes, signal));
   }
 
   async release(resource: ResourceSpec, how: Release, signal: AbortSignal): Promise<readonly string[]> {

@@ -14,9 +14,10 @@ import { controlData } from "./data-directory.js";
 import { provideSocketDirectory } from "./debian.js";
 import { environmentOf } from "./environment.js";
 import type { Installation } from "./installation.js";
-import { whyNotListening } from "./port.js";
+import { uncovered, whyNotListening } from "./listen.js";
+import { withNonlocalBind } from "./network.js";
 import { lastComplaint } from "./server-log.js";
-import { serverFile } from "./settings.js";
+import { preparedAddresses, serverFile } from "./settings.js";
 
 /** How long a fast and an immediate shutdown may take before the next stronger one follows. */
 const FAST_MS = 20_000;
@@ -65,9 +66,11 @@ export async function launch(
 ): Promise<void> {
   const { paths } = here;
   await endLeftovers(here, signal);
+  const { all: listens, ofOperator } = await preparedAddresses(here);
   const options = [
     ["config_file", serverFile(paths)],
     ["data_directory", paths.data],
+    ["listen_addresses", listens],
     ...(await accessSettings(here)),
     ...Object.entries(pinned("server", await here.version(signal))),
     ...Object.entries(raised),
@@ -85,14 +88,20 @@ export async function launch(
     ...options,
   ];
   const input = `${await environmentOf(here)}export PG_OOM_ADJUST_FILE=/proc/self/oom_score_adj\n`;
-  const pid = Number(await here.account.run(server, signal, { input, scope, isProtected: true }));
-  const hasEnded = (): boolean => processAt(pid, () => true) === undefined;
   let found: Postmaster | undefined;
-  await here.until(async () => {
-    found = await findPostmaster(here);
-    return (found?.pid === pid && found.hasSockets) || hasEnded();
-  }, signal);
-  const problem = found && (await whyNotListening(pid, found.port));
+  let pid = 0;
+  const hasEnded = (): boolean => processAt(pid, () => true) === undefined;
+  const bind = async (): Promise<void> => {
+    pid = Number(await here.account.run(server, signal, { input, scope, isProtected: true }));
+    await here.until(async () => {
+      found = await findPostmaster(here);
+      return (found?.pid === pid && found.hasSockets) || hasEnded();
+    }, signal);
+  };
+  // A standby does not have the VIP yet, and its promotion opens no socket.
+  const isEverywhere = uncovered(ofOperator, ["0.0.0.0", "::"]).length === 0;
+  await (isEverywhere || here.network.known === undefined ? bind() : withNonlocalBind(bind));
+  const problem = found && (await whyNotListening(here, listens, found));
   // A server that fails for another reason closes its sockets before it ends.
   if (problem !== undefined && !(await here.until(hasEnded, signal, IMMEDIATE_MS))) {
     await shutDown(here, false, signal);

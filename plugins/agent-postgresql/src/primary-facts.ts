@@ -41,7 +41,7 @@ const OPTIONS = optionsOf({
   search_path: "pg_catalog",
 });
 
-interface PrimaryFacts extends Layout, Omit<Needs, "files"> {
+export interface PrimaryFacts extends Layout, Omit<Needs, "files"> {
   readonly version: number;
   readonly machine: string;
   /** Null: it runs Systole 1.1. */

@@ -1,6 +1,6 @@
 // The one query by which a running server is observed. It reads only memory.
 import { REPLICATION_ROLE } from "./settings.js";
-import { FAILS_OVER, IS_SUBSCRIBED, IS_SYNCED } from "./slots.js";
+import { FAILS_OVER, HELD, IS_OWN, IS_SUBSCRIBED, IS_SYNCED } from "./slots.js";
 
 export const STATE = `select pg_is_in_recovery() as "isStandby", position::float8, (pg_last_wal_receive_lsn() - '0/0')::float8 as received,
   (extract(epoch from pg_last_xact_replay_timestamp()) * 1000)::int8::float8 as "latestWriteMs",
@@ -13,7 +13,7 @@ export const STATE = `select pg_is_in_recovery() as "isStandby", position::float
     bool_or(wait_event_type in ('IO', 'LWLock') and wait_event ~* '^wal(write|sync|init|insert|buf)') is true as "awaitsLog",
     min(backend_xid::text) filter (where wait_event = 'SyncRep') as unconfirmed from pg_stat_activity) as processes,
   (select array_agg(slot_name::text order by slot_name) filter (where ${IS_SUBSCRIBED} and (${IS_SYNCED} or not pg_is_in_recovery())) as subscribers,
-    bool_or(${FAILS_OVER}) is true as "hasFailoverSlots" from pg_replication_slots as slot) as slots,
+    bool_or(${FAILS_OVER}) is true as "hasFailoverSlots", max(${HELD}) filter (where ${IS_OWN}) as "heldBytes" from pg_replication_slots as slot) as slots,
   lateral (select json_object_agg(application_name, greatest(position - (replay_lsn - '0/0'), 0)) as followers,
     json_object_agg(application_name, flush_lsn - '0/0') as flushed, array_agg(host(client_addr)) as "followerAddresses" from pg_stat_replication
     where usename = '${REPLICATION_ROLE}' and state = 'streaming' and replay_lsn is not null) as senders`;
@@ -29,6 +29,8 @@ export interface ServerState {
   /** The logical slots that it could serve as the primary. */
   readonly subscribers: readonly string[] | null;
   readonly hasFailoverSlots: boolean;
+  /** The most WAL that one of the agent's slots holds. */
+  readonly heldBytes: number | null;
   /** The processes that receive and apply the log. */
   readonly receiver: number | null;
   readonly startup: number | null;

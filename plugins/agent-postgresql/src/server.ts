@@ -14,13 +14,14 @@ import { keepEnvironment } from "./environment.js";
 import { markComplete } from "./identity.js";
 import type { Installation } from "./installation.js";
 import { higherLimits } from "./limits.js";
+import { openDefaultFile } from "./listen.js";
 import { Observer } from "./observer.js";
 import { findPostmaster, launch, type Postmaster, send, shutDown } from "./postmaster.js";
 import { PROFILE_FILE, routeTo } from "./primary-facts.js";
 import { createRoles } from "./roles.js";
 import { lastComplaint } from "./server-log.js";
 import { type Ask, Session } from "./session.js";
-import { connectionTo, preparePassword, prepareSettings, REPLICATION_ROLE } from "./settings.js";
+import { connectionTo, preparePassword, prepareSettings, REPLICATION_ROLE, serverFile } from "./settings.js";
 import { awaitedSlots } from "./slots.js";
 import { dropLastPlaceholders, setForced, skipTakenTimelines } from "./timelines.js";
 
@@ -82,6 +83,9 @@ export class Server {
   }
 
   async found(isForced: boolean, signal: AbortSignal): Promise<void> {
+    // A database that is taken over listens where its own settings say, whatever an earlier cluster has left here.
+    for (const file of isForced ? [] : [serverFile, openDefaultFile])
+      await this.here.account.remove(file(this.here.paths));
     await this.prepareFiles(signal);
     await setForced(this.here, isForced);
     if (!(await isStandby(this.here))) await createRoles(this.here, signal);

@@ -1,10 +1,12 @@
 // The settings that replication needs. The operator's postgresql.conf is not changed: the server starts with a file of the agent, which has defaults,
 // then includes the operator's, then has what must be so. For the role, see auto-conf.ts.
 import { join } from "node:path";
+import { waitFor } from "@systole/sdk";
 import { linesOf, NOBODY, quoted } from "./auto-conf.js";
 import { pinned, type Settings } from "./contract.js";
 import { spaceAt } from "./data-directory.js";
 import type { Installation, Paths } from "./installation.js";
+import { listenAddresses, openDefaultFile } from "./listen.js";
 
 /** A superuser without a password, as which only root on the same machine can connect. */
 export const AGENT_ROLE = "systole";
@@ -13,9 +15,12 @@ export const REPLICATION_ROLE = "systole_replication";
 export const TOOL_NAME = "systole copies";
 
 const MB = 1024 * 1024;
-/** The share of the log's disk that standbys which are away may hold, and the share that every node keeps for a rewind. */
-const SLOT_SHARE = 0.25;
+/** The share of the log's disk that every node keeps for a rewind. */
 const KEPT = { share: 0.04, mostBytes: 512 * MB } as const;
+/** In the server's file, before the value from which `listen_addresses` was made. */
+const OPERATORS_ADDRESSES = "# Your listen_addresses: ";
+/** Only the server's file of Systole 1.2 has this line. */
+const SLOT_LIMIT = /^max_slot_wal_keep_size = .*\n/m;
 
 export const serverFile = ({ work }: Paths): string => join(work, "postgresql.conf");
 
@@ -61,14 +66,20 @@ export async function prepareSettings(
   const [ssl, walLevel, sockets = ""] = await Promise.all(
     ["ssl", "wal_level", "unix_socket_directories"].map((name) => configured(here, name, signal)),
   );
+  await upgradeSettings(here);
+  const openDefault = (await here.account.exists(openDefaultFile(paths)))
+    ? openDefaultFile(paths)
+    : undefined;
+  const listens = await configured(here, "listen_addresses", signal, openDefault);
+  await waitFor(here.network.settled(), { signal });
   const { totalBytes } = await spaceAt(here, join(paths.data, "pg_wal"));
   const megabytes = (bytes: number): string => `${Math.ceil(bytes / MB)}MB`;
   const defaults = {
-    max_slot_wal_keep_size: megabytes(totalBytes * SLOT_SHARE),
     wal_keep_size: megabytes(Math.min(totalBytes * KEPT.share, KEPT.mostBytes)),
   };
   const needed = {
     ...access,
+    listen_addresses: listenAddresses(listens, here.network.toListenOn()),
     ...pinned("server", await here.version(signal)),
     // These count after ALTER SYSTEM RESET, until the agent has written the role again.
     synchronous_standby_names: NOBODY,
@@ -81,8 +92,33 @@ export async function prepareSettings(
     ...(ssl !== "on" && (await ownCertificate(here, signal))),
   };
   const text = `# Written by Systole at each start. Your settings belong in the file that is included below.
-${linesOf(defaults)}include ${quoted(join(paths.config, "postgresql.conf"))}\n${linesOf(needed)}`;
+${OPERATORS_ADDRESSES}${listens}\n${linesOf(defaults)}${includeLine(paths)}${linesOf(needed)}`;
   await here.account.write(serverFile(paths), text);
+}
+
+function includeLine({ config }: Paths): string {
+  return `include ${quoted(join(config, "postgresql.conf"))}\n`;
+}
+
+/**
+ * For a server that Systole 1.2 has started. Its limit on WAL, which bound the operator's slots too, is removed. Its clients may use any address, so it
+ * listens on all until the operator sets `listen_addresses`. Resolves to whether it must reload.
+ */
+export async function upgradeSettings({ account, paths }: Installation): Promise<boolean> {
+  const text = (await account.textOf(serverFile(paths))) ?? "";
+  if (!SLOT_LIMIT.test(text)) return false;
+  await account.write(openDefaultFile(paths), linesOf({ listen_addresses: "*" }) + includeLine(paths));
+  return account.write(serverFile(paths), text.replace(SLOT_LIMIT, ""));
+}
+
+/** `listen_addresses` as the server's file has it, and the operator's value from which that was made. */
+export async function preparedAddresses({
+  account,
+  paths,
+}: Installation): Promise<Record<"all" | "ofOperator", string>> {
+  const text = (await account.textOf(serverFile(paths))) ?? "";
+  const all = /^listen_addresses = '(.*)'$/m.exec(text)?.[1] ?? "";
+  return { all, ofOperator: new RegExp(`^${OPERATORS_ADDRESSES}(.*)`, "m").exec(text)?.[1] ?? all };
 }
 
 /** Also makes the agent's directory. */

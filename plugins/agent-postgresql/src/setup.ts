@@ -8,6 +8,7 @@ import { writeRole } from "./auto-conf.js";
 import { checkDatabases, checkSettings } from "./checks.js";
 import { isMountPoint, isStandby, isUsed, kept } from "./data-directory.js";
 import { environmentFile } from "./environment.js";
+import { whyExposed } from "./exposure.js";
 import { identityOf } from "./identity.js";
 import {
   canTakeFromBoot,
@@ -19,8 +20,9 @@ import {
 } from "./debian.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
 import { findPostmaster } from "./postmaster.js";
-import { compare, factsOfPrimary, routeTo } from "./primary-facts.js";
+import { compare, factsOfPrimary, type PrimaryFacts, routeTo } from "./primary-facts.js";
 import { AGENT_ROLE, configured, REPLICATION_ROLE, serverFile } from "./settings.js";
+import { ownSlots } from "./slots.js";
 import type { AskIn } from "./survey.js";
 import { asOwner, whyNotTaken } from "./takeover.js";
 
@@ -56,7 +58,8 @@ export async function propose(
     );
   const postmaster = await findPostmaster(here);
   const askIn = asOwner(here, postmaster, signal);
-  const refusal = await whyNotTaken(here, postmaster, askIn("postgres"), signal);
+  const refusal =
+    (await whyNotTaken(here, postmaster, askIn("postgres"), signal)) ?? (await whyExposed(here, signal));
   if (refusal !== undefined) throw new Error(refusal);
   const unit =
     parameters["cluster"] === undefined && postmaster !== undefined
@@ -64,7 +67,7 @@ export async function propose(
       : undefined;
   const notes = [
     `The database in ${data} stays as it is, and becomes the primary. PostgreSQL is restarted once, and only Systole starts it from now on.`,
-    `It gets the roles ${AGENT_ROLE} and ${REPLICATION_ROLE}, and listens on all addresses, with TLS. Which clients may connect is still up to ${await configured(here, "hba_file", signal)}.`,
+    `It gets the roles ${AGENT_ROLE} and ${REPLICATION_ROLE}, which only the nodes can use. It listens where it does now, and on its node's address and its VIPs, with TLS. Which clients may connect is still up to ${await configured(here, "hba_file", signal)}.`,
     ...(unit === undefined ? [] : [`Run \`systemctl disable ${unit}\` on each machine.`]),
     ...(parameters["cluster"] === undefined
       ? [
@@ -151,20 +154,29 @@ export async function remarksOf(
   ].filter((remark) => remark !== false);
 }
 
+export async function askForFacts(
+  here: Installation,
+  nodes: readonly string[],
+  signal: AbortSignal,
+): Promise<PrimaryFacts> {
+  return factsOfPrimary(here, await routeTo(here, { addresses: nodes }, signal), signal);
+}
+
+/** `briefing`: the facts of the primary, which admits only nodes. One of an earlier release can be asked from here. */
 export async function admit(
   here: Installation,
   nodes: readonly string[],
+  briefing: string | undefined,
   signal: AbortSignal,
 ): Promise<Admission> {
   const { data, work } = here.paths;
   const hadWork = await here.account.exists(work);
   try {
     // The copy makes the same checks later, so a primary that cannot be asked now refuses nothing.
-    const primary = await factsOfPrimary(
-      here,
-      await routeTo(here, { addresses: nodes }, signal),
-      signal,
-    ).catch((error: unknown) => errorText(error));
+    const primary =
+      briefing === undefined
+        ? await askForFacts(here, nodes, signal).catch(errorText)
+        : (JSON.parse(briefing) as PrimaryFacts);
     const warnings =
       typeof primary === "string"
         ? [`the primary cannot be asked yet, so the copy may have to wait: ${primary}`]
@@ -197,7 +209,8 @@ export async function release(
   const isBehind = isCopy && !hasLatestData;
   if (isCopy) await writeRole(here, {});
   // Nobody would advance the agent's slots, so they would fill the disk.
-  if (isCopy) await account.run(["sh", "-c", 'rm -rf "$0"/pg_replslot/systole_*', data], signal);
+  const slots = (await ownSlots(here)).map((name) => join(data, "pg_replslot", name));
+  if (isCopy) await account.run(["rm", "-rf", ...slots], signal);
   await (isBehind ? here.account.write(signalFile, "") : account.remove(signalFile));
   const keeps = `${data} keeps a copy of the database, which is stopped and no longer follows.`;
   // A machine that had no cluster of Debian before it joined has none again.

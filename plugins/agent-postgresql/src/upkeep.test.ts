@@ -13,5 +13,5 @@ it.each([
   const upkeep = new Upkeep(server as unknown as Server, { unarchived } as Archive);
   const profile = { digest: "abc", refreshIfChanged: async () => {}, trouble() {}, unreplicated() {} };
   upkeep.profile = profile as unknown as ProfileWriter;
-  expect(upkeep.findings(true).notice).toBe(notice);
+  expect(upkeep.findings({ server: "running", isPrimary: true, pid: 1 }).notice).toBe(notice);
 });

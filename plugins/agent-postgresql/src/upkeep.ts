@@ -1,19 +1,35 @@
 // The regular work beside a running server.
 import { type CopyState, timeLimit, waitFor } from "@systole/sdk";
-import { restoreAccess } from "./access.js";
+import { isAccessKept, keepAccess, restoreAccess } from "./access.js";
 import { ifRefused } from "./account.js";
 import { type Archive, ARCHIVER, type Archiver } from "./archive.js";
+import { checkSettings } from "./checks.js";
 import { Comparison } from "./comparison.js";
 import { haveChanged } from "./configuration.js";
 import { keepId } from "./identity.js";
 import { higherLimits, isLimit, overriddenLimits } from "./limits.js";
+import { entriesOf, openDefaultFile, uncovered } from "./listen.js";
 import { loadCopies, type Postmaster } from "./postmaster.js";
 import { ProfileWriter } from "./profile.js";
 import { admitRewind, keepRoles, verifierOf } from "./roles.js";
 import type { Server } from "./server.js";
 import type { Ask } from "./session.js";
-import { preparePassword, REPLICATION_ROLE } from "./settings.js";
-import { advanceSlot, advanceToStandbys, ARCHIVE_SLOT, keepSlots, slotOf } from "./slots.js";
+import {
+  preparedAddresses,
+  preparePassword,
+  REPLICATION_ROLE,
+  serverFile,
+  upgradeSettings,
+} from "./settings.js";
+import {
+  advanceSlot,
+  advanceToStandbys,
+  ARCHIVE_SLOT,
+  keepSlots,
+  noteSlots,
+  slotOf,
+  whySlotFillsDisk,
+} from "./slots.js";
 import { Stall } from "./stall.js";
 
 const CHECKPOINT_MS = 3_600_000;
@@ -24,7 +40,12 @@ const BEGIN_MS = 2000;
 /** PostgreSQL keeps the flag of a line that was added and removed again. */
 const PENDING = `select name from pg_settings
   where pending_restart and (source <> 'default' or lower(name) in (select lower(name) from pg_file_settings))`;
-const LACKS_LINES = `select from pg_hba_file_rules having not bool_or('${REPLICATION_ROLE}' = any (user_name))`;
+const ACCESS = `select current_setting('hba_file') as path, bool_or('${REPLICATION_ROLE}' = any (user_name)) as "hasLines" from pg_hba_file_rules`;
+/** `written`: the operator's value as the files have it now. */
+const ADDRESSES = `select current_setting('listen_addresses') as listens,
+  (select setting from pg_file_settings where lower(name) = 'listen_addresses' and sourcefile <> $1 order by seqno desc limit 1) as written`;
+/** @limit Databases: Wait of a standby for the primary's pg_hba.conf after a change of the nodes. It edits its own. */
+const ACCESS_MS = 30_000;
 
 export class Upkeep {
   readonly stall: Stall;
@@ -32,6 +53,11 @@ export class Upkeep {
   profile: ProfileWriter | undefined;
   private comparison: Comparison | undefined;
   private receiver: number | null = null;
+  /** Since when pg_hba.conf has not listed the present nodes. */
+  private outdatedSinceMs: number | undefined;
+  /** The postmaster that lacks an address of the cluster, and would start again. */
+  private unreachable: number | undefined;
+  private slotTrouble: string | undefined;
   private password: { readonly text: string; readonly verifier: string } | undefined;
 
   constructor(
@@ -42,8 +68,8 @@ export class Upkeep {
   }
 
   /** What it has found out about a server that runs. */
-  findings(isPrimary: boolean): Partial<CopyState> {
-    const { server, profile, archive, stall } = this;
+  findings({ isPrimary = false, pid }: CopyState): Partial<CopyState> {
+    const { server, profile, archive, stall, slotTrouble } = this;
     const ofLimits = server.observer.pendingSettings.some(isLimit) ? server.whyLimitsKept : undefined;
     if (isPrimary) void profile?.refreshIfChanged().catch(() => undefined);
     // A notice without the position lets the standbys drop the log that is not archived.
@@ -51,7 +77,7 @@ export class Upkeep {
     const found = isPrimary
       ? {
           notice: profile && knowsArchive ? `${profile.digest ?? ""} ${archive.unarchived ?? ""}` : undefined,
-          trouble: archive.trouble ?? profile?.trouble() ?? ofLimits,
+          trouble: archive.trouble ?? profile?.trouble() ?? ofLimits ?? slotTrouble,
           unreplicated: profile?.unreplicated(),
         }
       : {
@@ -59,8 +85,12 @@ export class Upkeep {
           cannotFollow: stall.cannotFollow,
           hasDiverged: stall.hasDiverged,
           reason: stall.unreachable,
+          trouble: slotTrouble,
         };
-    return Object.fromEntries(Object.entries(found).filter(([, value]) => value !== undefined));
+    return {
+      ...Object.fromEntries(Object.entries(found).filter(([, value]) => value !== undefined)),
+      ...(pid === this.unreachable && { mustRestart: true }),
+    };
   }
 
   async run(others: readonly string[], notice: string | undefined, signal: AbortSignal): Promise<void> {
@@ -69,13 +99,33 @@ export class Upkeep {
     // The server keeps its rules while the operator's file cannot be read, and `test` reports that.
     await loadCopies(server.here, postmaster).catch(ifRefused);
     if (!postmaster.isOpen) return this.stall.watchClosed(server.source);
-    await this.keepAccess(signal);
+    await this.keepPassword(signal);
     await keepId(server.here).catch(ifRefused);
+    await noteSlots(server.here, others).catch(ifRefused);
+    if (await upgradeSettings(server.here).catch(ifRefused)) await server.reload(signal);
     await this.noteSettings(postmaster, signal);
     if (server.observer.last?.isStandby === false) await this.ofPrimary(others, signal);
     else await this.ofStandby(notice, signal);
-    if ((await ask(LACKS_LINES)).length > 0)
-      await restoreAccess(server.here, signal).then(() => server.reload(signal));
+    this.slotTrouble = await whySlotFillsDisk(server.here, ask);
+    await this.keepRules(signal);
+  }
+
+  /** See access.ts for why a standby waits. */
+  private async keepRules(signal: AbortSignal): Promise<void> {
+    const { server } = this;
+    const [{ here }, nowMs] = [server, server.here.host.clock.nowMs()];
+    const [{ path = "", hasLines = true } = {}] = await server.asker(signal)<{
+      path: string;
+      hasLines: boolean | null;
+    }>(ACCESS);
+    const isKept = (await isAccessKept(here, path).catch(ifRefused)) ?? true;
+    this.outdatedSinceMs = isKept ? undefined : (this.outdatedSinceMs ?? nowMs);
+    const isDue =
+      server.observer.last?.isStandby === false || nowMs - (this.outdatedSinceMs ?? nowMs) >= ACCESS_MS;
+    if (!isKept && isDue) await keepAccess(here, signal);
+    else if (hasLines === false) await restoreAccess(here, signal);
+    else return;
+    await server.reload(signal);
   }
 
   /** See `ProfileWriter.handOver`. A primary may be stopped before its first upkeep, or just after a change of its roles. */
@@ -83,7 +133,7 @@ export class Upkeep {
     const { here, observer } = this.server;
     const begin = async (): Promise<void> => {
       if (!(await this.server.running()).isOwn) return;
-      await this.keepAccess(signal).catch(() => undefined);
+      await this.keepPassword(signal).catch(() => undefined);
       if (this.profile === undefined && (await haveChanged(here))) await this.asPrimary(signal);
     };
     if (observer.last?.isStandby === false)
@@ -95,7 +145,7 @@ export class Upkeep {
   }
 
   /** Every copy follows the file of the password, and the primary keeps the roles. While that file cannot be read, its last password counts. */
-  private async keepAccess(signal: AbortSignal): Promise<void> {
+  private async keepPassword(signal: AbortSignal): Promise<void> {
     const { server } = this;
     const { here } = server;
     const text = await here.account.secret(here.paths.passwordFile).catch(() => undefined);
@@ -124,7 +174,7 @@ export class Upkeep {
     const [{ here }, ask] = [server, server.asker(signal)];
     const { followers, hasFailoverSlots } = server.observer.last ?? {};
     const profile = await this.asPrimary(signal);
-    await keepSlots(ask, others.map(slotOf));
+    await keepSlots(here, ask, others.map(slotOf));
     await advanceToStandbys(ask);
     await server.keepRole(signal);
     void profile.refresh();
@@ -160,7 +210,7 @@ export class Upkeep {
     const [digest, unarchived] = notice?.split(" ") ?? [];
     if (digest) void this.comparison?.refresh(digest);
     // Without a primary it keeps what it has.
-    await keepSlots(ask, archives && unarchived !== "" ? [ARCHIVE_SLOT] : []);
+    await keepSlots(server.here, ask, archives && unarchived !== "" ? [ARCHIVE_SLOT] : []);
     if (unarchived) await this.keepUnarchived(ask, Number(unarchived));
   }
 
@@ -176,7 +226,23 @@ export class Upkeep {
     this.server.observer.pendingSettings = [
       ...rows.flatMap(({ name }) => (isOnCommandLine(name) ? [] : name)),
       ...(await overriddenLimits(this.server.here, postmaster, signal)),
+      ...((await this.hasOtherAddresses(postmaster, signal)) ? ["listen_addresses"] : []),
     ];
+  }
+
+  /** Whether a restart would change where the server listens. One for an address of the cluster cannot wait for the operator. */
+  private async hasOtherAddresses({ pid }: Postmaster, signal: AbortSignal): Promise<boolean> {
+    const [{ here }, ask] = [this.server, this.server.asker(signal)];
+    const [row] = await ask<{ listens: string; written: string | null }>(ADDRESSES, [serverFile(here.paths)]);
+    const lacks = uncovered(row?.listens ?? "*", here.network.toListenOn()).length > 0;
+    const mayRestart =
+      lacks && (await checkSettings(here, signal, ask).catch(() => undefined))?.refusals.length === 0;
+    this.unreachable = mayRestart ? pid : undefined;
+    const written =
+      row?.written ?? ((await here.account.exists(openDefaultFile(here.paths))) ? "*" : "localhost");
+    return (
+      lacks || entriesOf(written).join() !== entriesOf((await preparedAddresses(here)).ofOperator).join()
+    );
   }
 
   private async hasLowerLimits(signal: AbortSignal): Promise<boolean> {

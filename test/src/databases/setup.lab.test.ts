@@ -80,17 +80,28 @@ describeInLab("PostgreSQL in two commands", () => {
       await local(bravo, "checkpoint");
       const init = ["init", ...INIT, "--standby-address", STANDBY];
       const before = await filesOf(alpha);
+      await sh(alpha, `echo 'host all all 0.0.0.0/0 trust' >> ${CONFIGURATION}/pg_hba.conf`);
+      expect(await said(lab, "alpha", ...init)).toMatch(/^1: .*admits 0.0.0.0\/0 without a password/);
+      await sh(alpha, `sed -i '$d' ${CONFIGURATION}/pg_hba.conf`);
       expect(await said(lab, "alpha", ...init)).toMatch(/^0: .*restarted once.*nothing can take over/);
       expect(await query(lab, ADDRESS, "table rows")).toBe("alpha");
       expect(lab.holdersOf(STANDBY)).toEqual(["alpha"]);
       expect(await sh(alpha, "stat -c '%a %s' /etc/ha.d/postgresql.password")).toBe("600 65");
       expect(await said(lab, "alpha", ...init, "--json")).toContain('"changed":false');
 
-      expect(await join(lab, "bravo")).toMatch(/^0: .*has joined.*follows the primary.*do not fail over/);
+      expect(await join(lab, "bravo")).toMatch(
+        /^0: (?!.*cannot be asked).*has joined.*follows the primary.*do not fail over/,
+      );
       expect(await local(bravo, "table rows")).toBe("alpha");
       await answers(lab, STANDBY, "select pg_is_in_recovery()", "t");
       expect(await join(lab, "charlie")).toMatch(/^0: .*follows the primary.*takes over by itself/);
       await streams(lab, "bravo charlie");
+      for (const [index, machine] of lab.nodes.entries()) {
+        const sockets = await sh(machine, "ss -Hltn4 sport = :5432 | grep -o '[0-9.]*:5432' | sort");
+        const addresses = [STANDBY, ADDRESS, `10.10.180.${221 + index}`, "127.0.0.1"];
+        expect(sockets).toBe(addresses.map((address) => `${address}:5432`).join("\n"));
+        expect(await sh(machine, "cat /proc/sys/net/ipv4/ip_nonlocal_bind")).toBe("0");
+      }
 
       await sh(alpha, `echo "work_mem = 7MB" >> ${CONFIGURATION}/postgresql.conf`);
       for (const machine of lab.nodes)
@@ -103,6 +114,10 @@ describeInLab("PostgreSQL in two commands", () => {
       expect(await said(lab, "charlie", "leave")).toMatch(/^0: .*keeps a copy.*has left/);
       expect(charlie.has(`${CONFIGURATION}/postgresql.conf`)).toBe(false);
       await lab.until("charlie to be deleted", async () => (await lab.status("alpha"))?.nodes.length === 2);
+      await lab.until(
+        "its rule to go",
+        () => !bravo.read(`${CONFIGURATION}/pg_hba.conf`).includes(".223/32"),
+      );
       await lab.systole("bravo", "node", "standby", "bravo");
       await answers(lab, STANDBY, "select pg_is_in_recovery()", "f");
       expect(await said(lab, "alpha", "leave")).toMatch(/^1: .*nothing was changed/);

@@ -47,7 +47,7 @@ describeInLab("PostgreSQL", () => {
     }, 400_000);
     afterAll(() => native.lab.close());
 
-    it("replicates with TLS, and refuses a wrong password", async () => {
+    it("replicates with TLS, and admits its roles only from the nodes, with the password", async () => {
       const primary = await expectWhole();
       expect(
         await native.sql(
@@ -55,11 +55,15 @@ describeInLab("PostgreSQL", () => {
           "select bool_and(ssl), count(*) from pg_stat_ssl join pg_stat_replication using (pid)",
         ),
       ).toBe("t|2");
-      const { stderr } = await native.lab.client.run([
-        "psql",
-        `host=${ADDRESS} user=systole_replication password=wrong dbname=postgres`,
-      ]);
+      const psql = (words: string) => ["psql", `host=${ADDRESS} password=wrong dbname=postgres ${words}`];
+      const { stderr } = await other(primary).host.run(psql("user=systole_replication"));
       expect(stderr).toContain("password authentication failed");
+      for (const words of [
+        "user=systole",
+        "user=systole_replication",
+        "user=systole_replication replication=true",
+      ])
+        expect((await native.lab.client.run(psql(words))).stderr).toContain("pg_hba.conf rejects");
     });
 
     it("promotes a standby whose replay was paused, with all that it had received", async () => {
@@ -197,7 +201,20 @@ describeInLab("PostgreSQL", () => {
       await native.lab.power.switchOff(away.name);
       await writeLog(primary, 9);
       expect(await slot()).toBe("extended");
-      for (let round = 0; round < 4; round += 1) await writeLog(primary, 8);
+      // The bound does not apply to a slot of the operator, whatever its name.
+      await native.sql(primary, "select pg_create_physical_replication_slot('systole_backup', true)");
+      for (let round = 0; round < 3; round += 1) await writeLog(primary, 8);
+      await expect
+        .poll(async () => JSON.stringify(await native.view(primary.name)), SOON)
+        .toContain("slot systole_backup holds");
+      expect(
+        await native.sql(
+          primary,
+          "select wal_status from pg_replication_slots where slot_name = 'systole_backup'",
+        ),
+      ).toBe("extended");
+      await native.sql(primary, "select pg_drop_replication_slot('systole_backup')");
+      await writeLog(primary, 8);
       expect(Number(await native.sql(primary, "select sum(size) from pg_ls_waldir()"))).toBeLessThan(480e6);
       const copies = () => away.logTail(Infinity).split("replica.copied").length;
       const before = copies();
@@ -220,6 +237,25 @@ describeInLab("PostgreSQL", () => {
       await native.lab.power.switchOn(former.name);
       await expectWhole();
       expect(former.logTail(200)).toMatch(/rewind-failed .*does not have the log that it needs/);
+    });
+
+    it("keeps the data of a former primary whose commits have not waited for a standby", async () => {
+      const former = await expectWhole();
+      await native.sql(former, "create role hasty; alter role hasty set synchronous_commit = off");
+      const cable = { kind: "isolate", node: former.name } as const;
+      await native.lab.inject(cable);
+      await native.sql(
+        former,
+        "set synchronous_commit = local; create table hasty as select 'only-here'::text; checkpoint",
+      );
+      await native.lab.power.switchOff(former.name);
+      await native.lab.end(cable);
+      await native.writesAgain();
+      await native.lab.power.switchOn(former.name);
+      await native.sql(await expectWhole(), "drop role hasty");
+      expect(
+        await sh(former, `grep -rl only-here ${native.data}.kept-*/base; rm -r ${native.data}.kept-*`),
+      ).not.toBe("");
     });
 
     it("switches over although the archiver hangs, and archives the rest afterwards", async () => {

@@ -1,4 +1,4 @@
-// Today's program on the PostgreSQL cluster that 1.1.0 left on disk.
+// Today's program on the PostgreSQL clusters that 1.1.0 and 1.2.0 left on disk.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -13,6 +13,9 @@ import { programAt, releasedLauncher } from "./released-program.js";
 import { ROOT } from "./surface.js";
 
 const PSQL = "/usr/lib/postgresql/15/bin/psql";
+const CAN_RUN = hasProgram("pg_ctlcluster") && process.getuid?.() === 0;
+const WAITED_FOR = "select count(*) from pg_stat_replication where sync_priority > 0";
+const SOON = { timeout: 60_000, interval: 1000 };
 const NODES = { alpha: "10.10.180.221", bravo: "10.10.180.222", charlie: "10.10.180.223" };
 const PLACES = {
   "ha.d": "/etc/ha.d",
@@ -22,10 +25,10 @@ const PLACES = {
 };
 
 /** Three hosts with the stored files. No daemon runs yet. */
-async function openStored(): Promise<Lab> {
+async function openStored(version: string): Promise<Lab> {
   const data = mkdtempSync(join(labParent(), "systole-released-"));
   onTestFinished(() => rmSync(data, { recursive: true, force: true }));
-  execFileSync("tar", ["-xJf", join(ROOT, "test/released/postgresql-1.1.0.tar.xz"), "-C", data]);
+  execFileSync("tar", ["-xJf", join(ROOT, `test/released/postgresql-${version}.tar.xz`), "-C", data]);
   const lab = await Lab.withFiles({ nodes: NODES, directories: ["/etc/postgresql", "/var/lib/postgresql"] });
   onTestFinished(() => lab.close());
   for (const node of lab.nodes) {
@@ -40,30 +43,35 @@ async function openStored(): Promise<Lab> {
   return lab;
 }
 
-describeInLab("the PostgreSQL cluster of 1.1.0", () => {
-  it.runIf(hasProgram("pg_ctlcluster") && process.getuid?.() === 0).each([
-    ["every node is upgraded", []],
-    ["one node is not upgraded", ["alpha"]],
-  ])(
-    "serves its rows and fails over when %s",
-    async (_, notUpgraded) => {
-      const released = programAt(await releasedLauncher("1.1.0"));
-      const lab = await openStored();
-      const sql = (statement: string): Promise<string> =>
-        lab.client
-          .must([PSQL, "-XAtqc", statement, `host=${ADDRESS} user=postgres connect_timeout=2`])
-          .then((text) => text.trim(), String);
-      const answers = (statement: string, wanted: string): Promise<unknown> =>
-        waitFor(`${wanted} from \`${statement}\``, async () => (await sql(statement)) === wanted, {
-          timeoutMs: 120_000,
-          everyMs: 500,
-          describe: () => lab.logs(),
-        });
+function clientOf(lab: Lab) {
+  const sql = (statement: string, more = ""): Promise<string> =>
+    lab.client
+      .must([PSQL, "-XAtqwc", statement, `host=${ADDRESS} user=postgres connect_timeout=2 ${more}`])
+      .then((text) => text.trim(), String);
+  const answers = (statement: string, wanted: string): Promise<unknown> =>
+    waitFor(`${wanted} from \`${statement}\``, async () => (await sql(statement)) === wanted, {
+      timeoutMs: 120_000,
+      everyMs: 500,
+      describe: () => lab.logs(),
+    });
+  return { sql, answers };
+}
+
+describeInLab("the PostgreSQL cluster of an earlier release", () => {
+  it.runIf(CAN_RUN).each([
+    ["1.1.0", "every node is upgraded", []],
+    ["1.1.0", "one node is not upgraded", ["alpha"]],
+    ["1.2.0", "every node is upgraded", []],
+  ] as const)(
+    "serves the rows of %s and fails over when %s",
+    async (version, _, notUpgraded) => {
+      const released = programAt(await releasedLauncher(version));
+      const lab = await openStored(version);
+      const { sql, answers } = clientOf(lab);
       for (const name of notUpgraded) lab.node(name).become(released);
       await lab.start();
       await answers("select count(*) from rows", "101");
-      const waitedFor = "select count(*) from pg_stat_replication where sync_priority > 0";
-      await answers(waitedFor, "2");
+      await answers(WAITED_FOR, "2");
       expect(await sql("create table upgraded as select * from rows")).toBe("");
 
       const [primary = ""] = lab.holdersOf(ADDRESS);
@@ -75,7 +83,53 @@ describeInLab("the PostgreSQL cluster of 1.1.0", () => {
     1_000_000,
   );
 
-  it.runIf(hasProgram("pg_ctlcluster") && process.getuid?.() === 0)(
+  it.runIf(CAN_RUN)(
+    "is upgraded from 1.2.0 node by node, and then admits its roles only from the nodes",
+    async () => {
+      const released = programAt(await releasedLauncher("1.2.0"));
+      const lab = await openStored("1.2.0");
+      const { sql, answers } = clientOf(lab);
+      const isWhole = async (): Promise<void> => {
+        await answers(WAITED_FOR, "2");
+        for (const name of lab.names)
+          await expect.poll(() => lab.run(name, "status", "--check"), SOON).toMatchObject({ code: 0 });
+      };
+      for (const node of lab.nodes) node.become(released);
+      await lab.start();
+      await isWhole();
+      const [primary = ""] = lab.holdersOf(ADDRESS);
+      const [first = "", last = ""] = lab.names.filter((name) => name !== primary);
+      const started = await sql("select pg_postmaster_start_time()");
+      // The first gets a new server too. The others go on with that of 1.2.0.
+      for (const name of [first, primary, last]) {
+        await lab.inject({ kind: name === first ? "stop" : "kill", node: name });
+        lab.node(name).become("systole");
+        await lab.node(name).start();
+        await isWhole();
+      }
+      await expect
+        .poll(() => sql("select", "user=systole_replication"), SOON)
+        .toContain("pg_hba.conf rejects");
+      for (const node of lab.nodes) {
+        await expect
+          .poll(() => node.read("/etc/postgresql/15/main/pg_hba.conf"), SOON)
+          .toContain("all reject");
+        const settings = `-c 'show listen_addresses' -c 'show max_slot_wal_keep_size'`;
+        await expect
+          .poll(() => node.shell(`runuser -u postgres -- ${PSQL} -XAt ${settings}`), SOON)
+          .toMatch(/^\*\n-1/);
+        expect(node.logTail(1e6)).not.toContain("replica.copied");
+      }
+      await isWhole();
+      expect([
+        await sql("select pg_postmaster_start_time()"),
+        await sql("select count(*) from rows"),
+      ]).toEqual([started, "101"]);
+    },
+    1_000_000,
+  );
+
+  it.runIf(CAN_RUN)(
     "changes between the names of nodes and of copies while it serves",
     async () => {
       const released = programAt(await releasedLauncher("1.1.0"));

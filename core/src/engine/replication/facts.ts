@@ -90,6 +90,8 @@ export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemo
   readonly restartFor?: string | undefined;
   readonly isDormant?: boolean | undefined;
   readonly port?: number | undefined;
+  /** Absent: it runs a release before 2.0. */
+  readonly sourceAddresses?: readonly string[] | undefined;
   readonly notice?: string | undefined;
   readonly trouble?: string | undefined;
   readonly lacks?: string | undefined;

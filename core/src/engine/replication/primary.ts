@@ -47,7 +47,7 @@ export function primaryStep(facts: Facts, syncSet: SyncSet, memory: Memory): Rep
     return unsavedStep(facts, syncSet) ?? revise(facts, syncSet, weakerThan(wanted, syncSet));
   if (!isSameConfirmers(memory.confirmed, wanted) || !isSameConfirmers(copy.confirmers, wanted))
     return { kind: "confirm", confirmers: wanted };
-  if (memory.order === "restart") return { kind: "restart" };
+  if (memory.order === "restart" || copy.mustRestart === true) return { kind: "restart" };
   // Where no standby takes over by itself, stating nothing lets the primary go on without asking anybody.
   const stated = canAgreeWithoutOne(facts) ? wanted : NO_CONFIRMERS;
   const lacksEra = isOfFormerEra(syncSet, facts) || (facts.hasConsensus && syncSet.era === undefined);

@@ -81,6 +81,7 @@ export const readReport = fromJson(
     restartFor: maybe(text),
     isDormant: flag,
     port: maybe(count),
+    sourceAddresses: maybe(listOf(text)),
     notice: maybe(text),
     trouble: maybe(text),
     lacks: maybe(text),

@@ -238,6 +238,7 @@ export class Replica {
       forks,
       wasRemoved,
       name: ownName(facts),
+      sourceAddresses: copy.sourceAddresses ?? [],
       ...(note.lineage === undefined && copyId === undefined && { isNew: true }),
       ...(facts.cannotSave && { cannotSave: true }),
       ...(isForked(facts) && { isForked: true }),
@@ -360,6 +361,7 @@ export class Replica {
   private serverStep(facts: Facts, syncSet: SyncSet): ReplicaStep | undefined {
     const { self, copy, note, nowMs } = facts;
     if (copy.server === "unmanaged") return { kind: "stop", urgent: false };
+    if (copy.mustRestart === true && copy.isPrimary !== true) return { kind: "stop", urgent: false };
     const mayBeDormant = note.ballot.leader === self;
     // Another candidate may have to fetch its log.
     if (copy.isDormant === true && !mayBeDormant) return { kind: "start", mayBeDormant };

@@ -6,8 +6,9 @@ import type { Facts, Peer, Report } from "../../engine/replication/facts.js";
 import { scoreOf } from "../../engine/replication/fitness.js";
 import { readLedger, readReport } from "../../engine/replication/read.js";
 import { isSameBallot, type Ledger } from "../../engine/replication/sync-set.js";
-import { type Attributes, type ClusterValues, EMPTY_RECORD } from "../../ports/index.js";
+import { type Attributes, type ClusterValues, EMPTY_RECORD, type ReplicaNetwork } from "../../ports/index.js";
 import type { ClusterModel } from "../cluster-model.js";
+import { virtualAddressesOf } from "./virtual-addresses.js";
 
 export interface ClusterFactsInit {
   readonly model: () => ClusterModel;
@@ -49,6 +50,7 @@ export class ClusterFacts {
   >();
   private last: { readonly inWords?: unknown; readonly atMs: number } = { atMs: 0 };
   private readonly written = new Map<string, string | undefined>();
+  private virtual: { readonly model: ClusterModel; readonly addresses: readonly string[] } | undefined;
 
   constructor(
     private readonly resource: string,
@@ -81,6 +83,25 @@ export class ClusterFacts {
       recordedVersion: values[this.key]?.version ?? 0,
       isMaintained: isMaintained(self),
       isIsolated: view.isolation?.serves === false,
+    };
+  }
+
+  network(): ReplicaNetwork {
+    const [model, { self, peers }] = [this.init.model(), this.now()];
+    if (this.virtual?.model !== model)
+      this.virtual = { model, addresses: virtualAddressesOf(this.resource, this.scoreName, model) };
+    const addressesOf = (name: string): readonly string[] =>
+      model.nodeAddresses?.[name]?.length ? model.nodeAddresses[name] : [name];
+    const isEarlier = peers.some(
+      ({ report }) => report !== undefined && report.sourceAddresses === undefined,
+    );
+    const isKnown = isEarlier || peers.every(({ report, isAlive }) => report !== undefined || !isAlive);
+    return {
+      own: addressesOf(self),
+      peers: peers.flatMap(({ name }) => addressesOf(name)),
+      peerSources: peers.flatMap(({ report }) => report?.sourceAddresses ?? []),
+      virtual: this.virtual.addresses,
+      hasEarlierRelease: isKnown ? isEarlier : undefined,
     };
   }
 

@@ -62,6 +62,7 @@ export class ReplicaKeeper {
   private happenedAtMs = 0;
   private lastUpkeep: { readonly atMs: number; readonly notice?: string | undefined } = { atMs: -Infinity };
   private watched: { readonly pid: number | undefined; readonly end: (() => void) | undefined } | undefined;
+  private lastNetwork = "";
   private lastStep = "";
   private lastFailure: string | undefined;
 
@@ -276,8 +277,11 @@ export class ReplicaKeeper {
       isDrained: false,
       reason,
     });
+    const network = this.cluster.network();
+    if (JSON.stringify(network) !== this.lastNetwork) this.lastUpkeep = { atMs: -Infinity };
+    this.lastNetwork = JSON.stringify(network);
     const answer = await this.within(INSPECT_MS, (signal) =>
-      waitFor(agent.inspect(spec, signal), { signal }),
+      waitFor(agent.inspect(spec, signal, network), { signal }),
     ).catch((error: unknown) => silent(errorText(error)));
     this.copy = answer ?? silent("its agent does not answer");
     const { pid } = this.copy;

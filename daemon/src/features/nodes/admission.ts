@@ -3,6 +3,7 @@
 // because behind a firewall it would serve after `initdead`.
 import { join } from "node:path";
 import { isNodeName } from "@systole/auth-sealed/keys";
+import { specOf } from "@systole/core";
 import { flushDirectory } from "@systole/core/files";
 import {
   errorText,
@@ -97,7 +98,7 @@ export class Admission {
         hello,
         source,
       });
-      channel.send(offer);
+      channel.send({ ...offer, briefings: await briefingsOf(this.context, signal) });
       log.info("join.offered", { node: name, from: source, has: "the configuration and its secret files" });
       expected("ready", await answerQuestions(this.context, channel, systoleYaml));
       // The operator of the machine may have taken minutes to answer.
@@ -343,6 +344,25 @@ function expectOk({ ok, reason }: Answer): void {
 }
 
 /** Answers the machine's questions about the plugins and files of the configuration, and returns its next other message. */
+/** One that fails is left out, and the machine's agent says what it could not check. */
+async function briefingsOf(
+  { machine, model, handle }: DaemonContext,
+  signal: AbortSignal,
+): Promise<Record<string, string>> {
+  const { groups, nodes, nodeAddresses = {} } = model();
+  const addresses = nodes.flatMap((name) => nodeAddresses[name] ?? name);
+  const briefings: Record<string, string> = {};
+  for (const { name, agent } of groups.flatMap(({ resources }) => resources)) {
+    const [spec, provider] = [specOf(model(), name), handle.agent?.(agent)];
+    if (spec === undefined || provider?.brief === undefined || spec.name in briefings) continue;
+    const text = await provider
+      .brief(spec, addresses, timeLimit(machine.clock, STEP_MS, signal))
+      .catch(() => undefined);
+    if (text !== undefined) briefings[spec.name] = text;
+  }
+  return briefings;
+}
+
 async function answerQuestions(
   context: DaemonContext,
   channel: Guest["channel"],

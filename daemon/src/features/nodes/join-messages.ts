@@ -65,6 +65,8 @@ export const FromNode = v.variant("say", [
     givesPlugins: v.optional(v.boolean()),
     /** Absent: nor for the files of groups. */
     listsFiles: v.optional(v.boolean()),
+    /** By resource: see `SetupCapability.brief`. */
+    briefings: v.optional(v.record(v.string(), v.string())),
   }),
   v.object({ say: v.literal("answers"), answer: v.unknown() }),
   v.object({

@@ -324,7 +324,13 @@ class Join {
       invitesNext,
       readsOverrides: true,
     });
-    const { systoleYaml, files, givesPlugins, listsFiles } = expected("offer", await this.receive(signal));
+    const {
+      systoleYaml,
+      files,
+      givesPlugins,
+      listsFiles,
+      briefings = {},
+    } = expected("offer", await this.receive(signal));
     this.init.onOffer();
     await node.stopDaemon();
     await node.setAsideFormerCluster();
@@ -332,7 +338,7 @@ class Join {
       await node.write(path, Buffer.from(content, "base64"), 0o600);
     if (givesPlugins === true) await this.fetchPlugins(systoleYaml);
     const model = await node.check(systoleYaml, name);
-    await services.admit(model, async (group) => {
+    await services.admit(model, briefings, async (group) => {
       if (listsFiles !== true) return undefined;
       channel.send({ say: "compares", group });
       return expected("answers", await this.receive(signal)).answer;

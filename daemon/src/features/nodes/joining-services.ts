@@ -40,7 +40,11 @@ export class JoiningServices {
   ) {}
 
   /** Throws if an agent refuses this machine, or the operator wants to keep what it has. */
-  async admit(model: ClusterModel, comingFiles: ComingFiles): Promise<void> {
+  async admit(
+    model: ClusterModel,
+    briefings: Readonly<Record<string, string>>,
+    comingFiles: ComingFiles,
+  ): Promise<void> {
     const { self, nodes, nodeAddresses = {} } = model;
     const others = nodes.flatMap((name) => (name === self ? [] : (nodeAddresses[name] ?? name)));
     const own = (await managedIn(this.machine, model)).filter(({ group }) => mayRun(model, group, self));
@@ -50,6 +54,7 @@ export class JoiningServices {
         spec,
         others,
         timeLimit(this.machine.clock, HOOK_MS, this.signal),
+        briefings[spec.name],
       );
       for (const warning of admission?.warnings ?? []) this.node.warn(`${spec.name}: ${warning}`);
       if (admission?.usedData === undefined) continue;

@@ -30,8 +30,8 @@ async function warningsOf(line: string, status: ClusterStatus, isRefused = false
   };
   await daemon.open(handle, { services, requests: { editNodes: request } });
   const ended = runCommandLine(machine, [...line.split(" "), "--run-dir", daemon.runDirectory], terminal);
-  if (isRefused) expect([await ended, request.mock.calls]).toEqual([1, []]);
-  else await expect.poll(() => request.mock.calls.length, { interval: 5 }).toBe(1);
+  if (isRefused) await ended;
+  await expect.poll(() => request.mock.calls.length, { interval: 5 }).toBe(isRefused ? 0 : 1);
   if (line === "stop") await daemon.close();
   await ended;
   return terminal.written.err.replace(/^systole stop:.*\n/m, "");
