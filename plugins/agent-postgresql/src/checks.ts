@@ -80,9 +80,10 @@ async function referredTo(
   );
 }
 
-/** Whether the settings let the server acknowledge a commit that no standby has. If the server does not answer, only its files tell. */
+/** Whether the settings may let the server acknowledge a commit that no standby has. If the server does not answer, only its files tell. */
 export async function commitsAlone(here: Installation, ask: Ask, signal: AbortSignal): Promise<boolean> {
-  if (new RegExp(`^${UNCONFIRMED}`).test(await configured(here, "synchronous_commit", signal))) return true;
+  const level = await configured(here, "synchronous_commit", signal).catch(() => undefined);
+  if (level === undefined || new RegExp(`^${UNCONFIRMED}`).test(level)) return true;
   return (await ask(ASYNCHRONOUS).catch(() => [])).length > 0;
 }
 

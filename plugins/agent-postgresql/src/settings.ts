@@ -107,7 +107,9 @@ function includeLine({ config }: Paths): string {
 export async function upgradeSettings({ account, paths }: Installation): Promise<boolean> {
   const text = (await account.textOf(serverFile(paths))) ?? "";
   if (!SLOT_LIMIT.test(text)) return false;
-  await account.write(openDefaultFile(paths), linesOf({ listen_addresses: "*" }) + includeLine(paths));
+  // Otherwise the file is left from an earlier cluster.
+  if ((await account.textOf(join(paths.data, "postmaster.opts")))?.includes("--listen_addresses=*"))
+    await account.write(openDefaultFile(paths), linesOf({ listen_addresses: "*" }) + includeLine(paths));
   return account.write(serverFile(paths), text.replace(SLOT_LIMIT, ""));
 }
 

@@ -19,6 +19,7 @@ import {
   unitOf,
 } from "./debian.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
+import { openDefaultFile } from "./listen.js";
 import { findPostmaster } from "./postmaster.js";
 import { compare, factsOfPrimary, type PrimaryFacts, routeTo } from "./primary-facts.js";
 import { AGENT_ROLE, configured, REPLICATION_ROLE, serverFile } from "./settings.js";
@@ -201,6 +202,7 @@ export async function release(
   const { data, config, work } = here.paths;
   if (!(await account.exists(work)) || (await findPostmaster(here)) !== undefined) return [];
   for (const name of ["pgpass", "unarchived", "forced"]) await account.remove(join(work, name));
+  await account.remove(openDefaultFile(here.paths));
   if ((await identityOf(here)) === undefined) return [`${data} has no complete database.`];
   const [signalFile, command] = [join(data, "standby.signal"), startCommand(here.paths)];
   const lastStart = (await account.textOf(join(data, "postmaster.opts"))) ?? "";

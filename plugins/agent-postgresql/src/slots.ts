@@ -9,7 +9,7 @@ import { REPLICATION_ROLE } from "./settings.js";
 import type { Ask } from "./session.js";
 import { walPath } from "./wal.js";
 
-/** @limit Databases: Share of the WAL's disk that one of Systole's slots may hold, unless `max_slot_wal_keep_size` is set. The slot is dropped. */
+/** The share of the WAL's disk that one of the agent's slots may hold, unless the operator has set a limit. */
 export const SLOT_SHARE = 0.25;
 
 export const ARCHIVE_SLOT = "systole__archive";

@@ -96,9 +96,9 @@ describeInLab("PostgreSQL in two commands", () => {
       await answers(lab, STANDBY, "select pg_is_in_recovery()", "t");
       expect(await join(lab, "charlie")).toMatch(/^0: .*follows the primary.*takes over by itself/);
       await streams(lab, "bravo charlie");
-      for (const [index, machine] of lab.nodes.entries()) {
+      for (const machine of lab.nodes) {
         const sockets = await sh(machine, "ss -Hltn4 sport = :5432 | grep -o '[0-9.]*:5432' | sort");
-        const addresses = [STANDBY, ADDRESS, `10.10.180.${221 + index}`, "127.0.0.1"];
+        const addresses = [STANDBY, ADDRESS, machine.address, "127.0.0.1"].toSorted();
         expect(sockets).toBe(addresses.map((address) => `${address}:5432`).join("\n"));
         expect(await sh(machine, "cat /proc/sys/net/ipv4/ip_nonlocal_bind")).toBe("0");
       }
@@ -116,7 +116,7 @@ describeInLab("PostgreSQL in two commands", () => {
       await lab.until("charlie to be deleted", async () => (await lab.status("alpha"))?.nodes.length === 2);
       await lab.until(
         "its rule to go",
-        () => !bravo.read(`${CONFIGURATION}/pg_hba.conf`).includes(".223/32"),
+        () => !bravo.read(`${CONFIGURATION}/pg_hba.conf`).includes(`${charlie.address}/32`),
       );
       await lab.systole("bravo", "node", "standby", "bravo");
       await answers(lab, STANDBY, "select pg_is_in_recovery()", "f");

@@ -3,6 +3,7 @@
 import { type Facts, heardPeers, type Note, type Peer, type ReplicaStep, save, wait } from "./facts.js";
 import {
   compareSyncSets,
+  forkOf,
   isSameBallot,
   isSameLedger,
   type Ledger,
@@ -19,9 +20,12 @@ export function learnStep(facts: Facts): ReplicaStep | undefined {
   // For a primary that has recorded that it goes on alone, the disk of a peer does the work of its own.
   const isOwn = note.ballot.leader === facts.self && isSameBallot(note.ballot, latest.ballot);
   const isHeld = isOwn && heardPeers(facts).some(({ report }) => isSameLedger(latest, report));
+  // After a forced promotion, data that was about to be replaced may have writes that the new primary lacks.
+  const isUnrelated = note.syncSet && latest.syncSet && forkOf(note.syncSet, latest.syncSet) === undefined;
+  const doubt = isUnrelated && note.replacing && ({ replacing: "copy", expendable: undefined } as const);
   return {
     kind: cannotSave && isHeld && latest.syncSet?.count === 0 ? "remember" : "save",
-    note: { ...note, ...latest, isCommitted: undefined, lastCommitted: undefined },
+    note: { ...note, ...latest, ...doubt, isCommitted: undefined, lastCommitted: undefined },
   };
 }
 

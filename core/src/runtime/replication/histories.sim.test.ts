@@ -232,6 +232,23 @@ it("deletes the writes that a forced promotion has given up only by an operator'
   expect(await cluster.becomesWhole()).toBe(true);
 });
 
+it("keeps data that was about to be replaced when a copy that is behind is promoted by force", async () => {
+  const { cluster, time, alpha, bravo, charlie } = await open("three nodes");
+  cluster.powerOff(alpha);
+  await time.run(5000);
+  charlie.server.hasRoom = false;
+  cluster.cuts.servers.add("charlie bravo");
+  void charlie.daemon?.replicas.order(SPEC.name, "copy");
+  await time.run(10_000);
+  const { copyId } = charlie.server;
+  cluster.powerOff(bravo);
+  restart(cluster, alpha);
+  await time.run(10_000);
+  expect(await cluster.acceptLoss(alpha)).toBe(true);
+  await time.run(30_000);
+  expect([cluster.view()?.copies[2]?.state, charlie.server.copyId]).toEqual(["blocked", copyId]);
+});
+
 it("needs neither room nor an operator after a failover, or to copy a standby again", async () => {
   const { cluster, time, bravo, charlie } = await open("three nodes");
   for (const { server } of cluster.nodes) server.hasRoom = false;
