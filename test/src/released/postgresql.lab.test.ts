@@ -99,6 +99,8 @@ describeInLab("the PostgreSQL cluster of an earlier release", () => {
       await isWhole();
       const [primary = ""] = lab.holdersOf(ADDRESS);
       const [first = "", last = ""] = lab.names.filter((name) => name !== primary);
+      const copiesMade = () => lab.nodes.map((node) => node.logTail(1e6).split("replica.copied").length);
+      const before = copiesMade();
       const started = await sql("select pg_postmaster_start_time()");
       // The first gets a new server too. The others go on with that of 1.2.0.
       for (const name of [first, primary, last]) {
@@ -118,8 +120,8 @@ describeInLab("the PostgreSQL cluster of an earlier release", () => {
         await expect
           .poll(() => node.shell(`runuser -u postgres -- ${PSQL} -XAt ${settings}`), SOON)
           .toMatch(/^\*\n-1/);
-        expect(node.logTail(1e6)).not.toContain("replica.copied");
       }
+      expect(copiesMade()).toEqual(before);
       await isWhole();
       expect([
         await sql("select pg_postmaster_start_time()"),
