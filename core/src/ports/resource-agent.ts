@@ -154,6 +154,8 @@ export interface ServiceProposal {
 export interface Admission {
   /** Names data that users have stored on this machine, and that a copy would replace. The operator must agree. Absent: there is none. */
   readonly usedData?: string;
+  /** Why the service must not run with this machine's own configuration, as a sentence. The join is refused if the cluster's does not replace that. */
+  readonly unsafeFiles?: string;
   readonly warnings: readonly string[];
 }
 

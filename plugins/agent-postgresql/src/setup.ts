@@ -183,7 +183,14 @@ export async function admit(
         ? [`the primary cannot be asked yet, so the copy may have to wait: ${primary}`]
         : await compare(here, primary, signal);
     const isWorthAsking = (await identityOf(here)) !== undefined && (await isUsed(here, signal));
-    return { warnings, ...(isWorthAsking && { usedData: `the database in ${data}` }) };
+    // The copy replaces files among the data, and a machine without a database has none.
+    const unsafeFiles =
+      here.paths.config === data ? undefined : await whyExposed(here, signal).catch(() => undefined);
+    return {
+      warnings,
+      ...(isWorthAsking && { usedData: `the database in ${data}` }),
+      ...(unsafeFiles && { unsafeFiles }),
+    };
   } finally {
     if (!hadWork)
       await here.account

@@ -89,6 +89,8 @@ describeInLab("PostgreSQL in two commands", () => {
       expect(await sh(alpha, "stat -c '%a %s' /etc/ha.d/postgresql.password")).toBe("600 65");
       expect(await said(lab, "alpha", ...init, "--json")).toContain('"changed":false');
 
+      await sh(bravo, `echo 'host all all all trust' >> ${CONFIGURATION}/pg_hba.conf`);
+      expect(await join(lab, "bravo", "--keep-files")).toMatch(/^1: .*admits all without a password/);
       expect(await join(lab, "bravo")).toMatch(
         /^0: (?!.*cannot be asked).*has joined.*follows the primary.*do not fail over/,
       );

@@ -49,7 +49,7 @@ export class JoiningServices {
     const others = nodes.flatMap((name) => (name === self ? [] : (nodeAddresses[name] ?? name)));
     const own = (await managedIn(this.machine, model)).filter(({ group }) => mayRun(model, group, self));
     this.replicated = own.filter(({ agent }) => agent.supports.replication === true);
-    for (const { agent, spec } of own) {
+    for (const { group, agent, spec } of own) {
       const admission = await agent.admit?.(
         spec,
         others,
@@ -57,6 +57,8 @@ export class JoiningServices {
         briefings[spec.name],
       );
       for (const warning of admission?.warnings ?? []) this.node.warn(`${spec.name}: ${warning}`);
+      const keepsFiles = this.options.keepFiles === true || !model.sync?.some((rule) => rule.group === group);
+      if (keepsFiles && admission?.unsafeFiles !== undefined) throw new Error(admission.unsafeFiles);
       if (admission?.usedData === undefined) continue;
       await this.expectConsent(admission.usedData);
       this.replaced.push(spec.name);
