@@ -28,8 +28,9 @@ export async function prepareAccess(here: Installation, signal: AbortSignal): Pr
   const prepare = async (setting: Setting): Promise<void> => {
     const path = await configured(here, setting, signal);
     // The list of nodes may change while the server runs.
-    const mayChange = setting === "ident_file" || (await here.account.mayWrite(path));
-    if (mayChange && (await edit(here, path, (text) => presentLines(here, setting, text))))
+    const isReadOnly =
+      setting === "hba_file" && (await here.account.exists(path)) && !(await here.account.mayWrite(path));
+    if (!isReadOnly && (await edit(here, path, (text) => presentLines(here, setting, text))))
       await here.account.remove(copyOf(here.paths, setting));
     else await writeCopy(here, setting, path);
   };
