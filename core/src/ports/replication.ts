@@ -20,6 +20,24 @@ export interface Confirmers {
   readonly count: number;
 }
 
+/** The addresses that concern a replicated service. Each node has one for each network, or only its name if the configuration has none. */
+export interface ReplicaNetwork {
+  readonly own: readonly string[];
+  readonly peers: readonly string[];
+  /** The `sourceAddresses` of the other copies. */
+  readonly peerSources: readonly string[];
+  /** The VIPs that may come to this node for the service, among the arguments of other resources in their groups. */
+  readonly virtual: readonly string[];
+  /** Whether another node runs a release before 2.0. Undefined: one has not said yet. */
+  readonly hasEarlierRelease: boolean | undefined;
+}
+
+/**
+ * What the cluster knows of data that is about to be replaced. `all`: the primary has all of it, or an operator has given it up. `if-synchronous`: the
+ * primary lacks only writes that no standby has confirmed, so no client knows of them unless the service acknowledges writes on its own.
+ */
+export type Expendable = "all" | "if-synchronous";
+
 export interface CopyState {
   /** `starting`: it is not open yet. `silent`: it does not answer. `unmanaged`: something other than this agent has started it. */
   readonly server: "stopped" | "starting" | "running" | "silent" | "unmanaged";
@@ -53,6 +71,8 @@ export interface CopyState {
   readonly isClosed?: boolean;
   /** Of a standby: why only a new copy helps, although its source answers. */
   readonly cannotFollow?: string;
+  /** With `cannotFollow`: it has log that its source lacks. */
+  readonly hasDiverged?: boolean;
   /** Of a primary: the standbys that have caught up and stream, each with the bytes that it has not applied yet. */
   readonly followers?: Readonly<Record<string, number>>;
   /** Those of `followers` that lack some of the log, and have confirmed nothing for seconds. */
@@ -67,6 +87,10 @@ export interface CopyState {
   readonly obstacle?: string;
   /** What takes effect only when the server is restarted, such as a setting or a new version. */
   readonly restartFor?: string;
+  /** Its server lacks an address of its `ReplicaNetwork`. It is restarted at once, a primary in place, which needs `restart`. */
+  readonly mustRestart?: boolean;
+  /** The addresses from which this node connects to the others, as far as the configuration does not list them. */
+  readonly sourceAddresses?: readonly string[];
   /** A fault that another primary would not mend, such as an archive that takes no log, as a sentence. */
   readonly trouble?: string;
   /** Of a primary: a short text for the `upkeep` of its standbys, which is called whenever it changes. */
@@ -86,8 +110,8 @@ export interface CopyState {
  * The methods below are idempotent, and reject with a sentence for operators when they fail; they are then repeated. One runs at a time, beside `inspect`.
  */
 export interface ReplicatingAgent extends ResourceAgent {
-  /** Asked at least every second, so it must be cheap. Returns within a few seconds. */
-  inspect(resource: ResourceSpec, signal: AbortSignal): Promise<CopyState>;
+  /** Asked at least every second, so it must be cheap. Returns within a few seconds. `network` holds for the calls that follow. */
+  inspect(resource: ResourceSpec, signal: AbortSignal, network?: ReplicaNetwork): Promise<CopyState>;
   /** Prepares the data of a stopped server to be the first copy, or, if `isForced`, the only one that counts from now on. */
   found(resource: ResourceSpec, signal: AbortSignal, isForced?: boolean): Promise<void>;
   /**
@@ -110,8 +134,16 @@ export interface ReplicatingAgent extends ResourceAgent {
    * without the daemon, and the next call with the same source continues to wait for it.
    */
   rewind(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<boolean>;
-  /** Replaces the data with that of the primary `source`, and keeps used data if there is room. An abort is as for `rewind`. */
-  copy(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void>;
+  /**
+   * Replaces the data with that of the primary `source`, and keeps used data if there is room. Without room it deletes only data that is `expendable`;
+   * otherwise it changes nothing, and resolves to false. An abort is as for `rewind`.
+   */
+  copy(
+    resource: ResourceSpec,
+    source: CopySource,
+    signal: AbortSignal,
+    expendable?: Expendable,
+  ): Promise<void | false>;
   /** Called every few seconds while the server runs, for work such as keeping the log that the other nodes still need. */
   upkeep?(
     resource: ResourceSpec,

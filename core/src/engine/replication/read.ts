@@ -47,6 +47,7 @@ export const readNote = fromJson(
     lineage: maybe(ballot),
     follows: maybe(ballot),
     replacing: maybe(oneOf("rewind", "copy")),
+    expendable: maybe(oneOf("all", "if-synchronous")),
   }),
 );
 
@@ -80,6 +81,7 @@ export const readReport = fromJson(
     restartFor: maybe(text),
     isDormant: flag,
     port: maybe(count),
+    sourceAddresses: maybe(listOf(text)),
     notice: maybe(text),
     trouble: maybe(text),
     lacks: maybe(text),

@@ -62,6 +62,7 @@ export class ReplicaKeeper {
   private happenedAtMs = 0;
   private lastUpkeep: { readonly atMs: number; readonly notice?: string | undefined } = { atMs: -Infinity };
   private watched: { readonly pid: number | undefined; readonly end: (() => void) | undefined } | undefined;
+  private lastNetwork = "";
   private lastStep = "";
   private lastFailure: string | undefined;
 
@@ -246,6 +247,7 @@ export class ReplicaKeeper {
   private async perform(step: ReplicaStep, facts: KnownFacts, signal: AbortSignal): Promise<boolean> {
     const { agent, spec } = this.target;
     if (step.kind === "rewind") return agent.rewind(spec, step.source, signal);
+    if (step.kind === "copy") return (await agent.copy(spec, step.source, signal, step.expendable)) !== false;
     if (step.kind === "start" && step.mayBeDormant && (await agent.keepDormant?.(spec, signal))) return true;
     if (step.kind === "start" && step.settingsFrom !== undefined)
       await agent.fetchSettings?.(spec, step.settingsFrom, signal).catch(() => undefined);
@@ -263,7 +265,6 @@ export class ReplicaKeeper {
     else if (step.kind === "found") await agent.found(spec, signal, step.isForced);
     else if (step.kind === "restart") await agent.restart?.(spec, signal);
     else if (step.kind === "follow") await agent.follow(spec, step.source, signal);
-    else if (step.kind === "copy") await agent.copy(spec, step.source, signal);
     else if ("confirmers" in step) await agent[step.kind](spec, step.confirmers, signal);
     return true;
   }
@@ -276,8 +277,11 @@ export class ReplicaKeeper {
       isDrained: false,
       reason,
     });
+    const network = this.cluster.network();
+    if (JSON.stringify(network) !== this.lastNetwork) this.lastUpkeep = { atMs: -Infinity };
+    this.lastNetwork = JSON.stringify(network);
     const answer = await this.within(INSPECT_MS, (signal) =>
-      waitFor(agent.inspect(spec, signal), { signal }),
+      waitFor(agent.inspect(spec, signal, network), { signal }),
     ).catch((error: unknown) => silent(errorText(error)));
     this.copy = answer ?? silent("its agent does not answer");
     const { pid } = this.copy;

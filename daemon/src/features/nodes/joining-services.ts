@@ -40,18 +40,25 @@ export class JoiningServices {
   ) {}
 
   /** Throws if an agent refuses this machine, or the operator wants to keep what it has. */
-  async admit(model: ClusterModel, comingFiles: ComingFiles): Promise<void> {
+  async admit(
+    model: ClusterModel,
+    briefings: Readonly<Record<string, string>>,
+    comingFiles: ComingFiles,
+  ): Promise<void> {
     const { self, nodes, nodeAddresses = {} } = model;
     const others = nodes.flatMap((name) => (name === self ? [] : (nodeAddresses[name] ?? name)));
     const own = (await managedIn(this.machine, model)).filter(({ group }) => mayRun(model, group, self));
     this.replicated = own.filter(({ agent }) => agent.supports.replication === true);
-    for (const { agent, spec } of own) {
+    for (const { group, agent, spec } of own) {
       const admission = await agent.admit?.(
         spec,
         others,
         timeLimit(this.machine.clock, HOOK_MS, this.signal),
+        briefings[spec.name],
       );
       for (const warning of admission?.warnings ?? []) this.node.warn(`${spec.name}: ${warning}`);
+      const keepsFiles = this.options.keepFiles === true || !model.sync?.some((rule) => rule.group === group);
+      if (keepsFiles && admission?.unsafeFiles !== undefined) throw new Error(admission.unsafeFiles);
       if (admission?.usedData === undefined) continue;
       await this.expectConsent(admission.usedData);
       this.replaced.push(spec.name);
