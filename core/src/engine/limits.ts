@@ -39,6 +39,8 @@ export const LIMITS = {
   claimMs: 5000,
   /** A claim that takes a group from a node with Systole 1.0 waits at most this long for the new node to prepare the group. */
   olderOwnerMs: 10_000,
+  /** @limit Cluster record: Time after which a move ends if its group has not arrived, or if the node that was asked is lost. Move the group again. */
+  moveMs: 600_000,
   /** A promotion waits at most this long for the copies to be monitored anew. */
   surveyMs: 60_000,
   /** Pause before a failed start is tried again on this node when no other node can run the group. */

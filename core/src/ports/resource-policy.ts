@@ -75,7 +75,8 @@ export type OperatorRequest =
     }
   /**
    * Moves one group, named by its key or one of its resources, to a node; without a node, to the next one that can run it. With `forMs` the
-   * group stays there for so long. Without, it stays until the move is cleared under the policy `placement`, and is moved once under `haresources`.
+   * group stays there for so long. Without, it is moved once; if the rules of the policy `placement` would move it straight back, the node stays
+   * preferred until the move is cleared.
    */
   | { readonly kind: "move"; readonly group: string; readonly to?: string; readonly forMs?: number }
   /**

@@ -18,14 +18,14 @@ export function ActionButton({ action, label }: { action: Action; label: string 
 
 type Description = readonly [title: string, effect: string, command: readonly (string | undefined)[]];
 
-/** `movesLast`: the cluster keeps a move in its record. */
+/** `movesLast`: the cluster can keep a move in its record. */
 function describe(action: Action, movesLast: boolean): Description {
   switch (action.command) {
     case "move":
       return [
         `Move ${action.group} to ${action.to}`,
         movesLast
-          ? "The group stays there until you clear the move, or the node fails."
+          ? "The group goes to that node now. If the rules would move it back, the node stays preferred until you clear the move."
           : "The group goes to that node now. Failover and failback work as before.",
         ["move", action.group, action.to],
       ];

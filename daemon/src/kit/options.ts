@@ -90,10 +90,7 @@ export interface Lasting {
 }
 
 /** How long a move or ban lasts. */
-export const lasting = () =>
-  new Option("--for <time>", "how long it lasts, e.g. 10m; without it, until `systole clear`").argParser(
-    parseSpan,
-  );
+export const lasting = (description: string) => new Option("--for <time>", description).argParser(parseSpan);
 
 /** Adds a command that requests an operation from the daemon. */
 export function addOperation(parent: Command, name: string, description: string): Command {

@@ -24,8 +24,8 @@ import { type Configured, type Owned, PlacementStrategy } from "../placement/str
 import { changedRecord } from "../record/change-record.js";
 import type { OperationInit } from "../runner/operation.js";
 import { Runner } from "../runner/runner.js";
-import { judgeChange, recordedBy } from "../settings/operator-settings.js";
-import { HomeDirector } from "./home-director.js";
+import { judgeChange, noSuccessor, recordedBy, type Successor } from "../settings/operator-settings.js";
+import { firstInLine, HomeDirector } from "./home-director.js";
 import {
   type AskedMove,
   type MoveRequest,
@@ -184,7 +184,7 @@ export class HomeStrategy extends PlacementStrategy {
     this.sequels.set(id, { ...sequel, earlier });
   }
 
-  private partsOf(request: OperatorRequest, { view, world }: Owned): Parts {
+  private partsOf(request: OperatorRequest, { groups, view, world }: Owned): Parts {
     const { self } = this.init;
     const { modes } = this.record();
     if (request.kind === "standby" || (request.kind === "move" && request.forMs === undefined))
@@ -194,7 +194,12 @@ export class HomeStrategy extends PlacementStrategy {
         moves: request,
         ...(modes[self] !== undefined && { change: { kind: "mode", node: self, mode: "online" } }),
       };
-    const change = recordedBy(request, self, () => view().groups);
+    const successorOf: Successor = (key, from) => {
+      const known = world();
+      const facts = groups.find(({ spec }) => spec.key === key)?.facts(known.nowMs);
+      return (facts && firstInLine(facts, known, this.record(), from)) ?? noSuccessor(key, from);
+    };
+    const change = recordedBy(request, self, () => view().groups, successorOf);
     if (change !== undefined && this.suspension !== undefined)
       return {
         change: { refused: `${this.suspension}; this needs the present Systole on every living node` },

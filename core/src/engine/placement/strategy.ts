@@ -15,6 +15,7 @@ import {
   type PolicyOutput,
   type PolicyView,
   type RecordChange,
+  type RecordedWish,
   type RequestPlan,
 } from "../../ports/index.js";
 import type { Picture } from "../forecast/forecast.js";
@@ -38,11 +39,13 @@ import {
   type PlacementStatus,
   readPlacementStatus,
 } from "../replicas/placement-status.js";
+import type { PlacementState } from "../rules/situation.js";
 import type { OperationInit } from "../runner/operation.js";
 import { Runner } from "../runner/runner.js";
-import { judgeChange, RecordRequests } from "../settings/operator-settings.js";
+import { judgeChange } from "../settings/operator-settings.js";
 import { withOperatorSettings } from "../settings/operator-views.js";
 import { RecordApplier } from "../settings/record-applier.js";
+import { RecordRequests } from "../settings/record-requests.js";
 
 /** The parts of the configuration that decide where groups run. */
 export type Configured = Pick<PolicyInit, "nodes" | "groups" | "failback"> & {
@@ -107,6 +110,8 @@ export abstract class PlacementStrategy implements RecordFacts {
       keeper,
       timeoutMs,
       emit: (output) => this.answer(output),
+      isNeeded: (move, ratings) =>
+        this.#owned !== undefined && this.isNeeded?.(move, ratings, this.#owned.world()) === true,
     }));
     this.agreed = new AgreedConfiguration(() => keeper.record(), emit);
     const timeoutOf = (copy: string, resource: string): number =>
@@ -130,6 +135,8 @@ export abstract class PlacementStrategy implements RecordFacts {
   passesOn?(reported: Reported): boolean;
   /** Results that were held back, and are now due for their runners. */
   heldResults?(): readonly Reported[];
+  /** See `RecordRequestsInit`. Absent: a move without a time limit is not recorded. */
+  protected isNeeded?(move: RecordedWish, ratings: PlacementState["promotion"], world: World): boolean;
   protected abstract placer(groups: Owned["groups"], world: World): Placer;
   /** The node that may change the record. Undefined: this node knows none. */
   protected abstract writer(): string | undefined;

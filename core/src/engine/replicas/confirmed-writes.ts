@@ -7,7 +7,7 @@ import { isAloneForLong, isGone, type Peer, type World } from "../ownership/worl
 import { everyNodeBut } from "../reason.js";
 import { membersIn } from "../record/change-record.js";
 import type { RecordKeeper } from "../record/record-keeper.js";
-import type { RecordRequests } from "../settings/operator-settings.js";
+import type { RecordRequests } from "../settings/record-requests.js";
 import type { Calls } from "./calls.js";
 import type { NodeAttributes } from "./node-attributes.js";
 

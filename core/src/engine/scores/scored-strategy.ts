@@ -11,6 +11,7 @@ import type {
   PolicyOutput,
   PolicyView,
   RecordChange,
+  RecordedWish,
   RequestPlan,
 } from "../../ports/index.js";
 import { placerByRules } from "../forecast/by-rules.js";
@@ -25,9 +26,16 @@ import { groupViews, OwnGroups, withCopies } from "../replicas/copies.js";
 import type { PromotionScores } from "../replicas/election.js";
 import type { Reported } from "../replicas/notifications.js";
 import type { PlacementStatus } from "../replicas/placement-status.js";
+import type { PlacementState } from "../rules/situation.js";
 import type { OperationInit } from "../runner/operation.js";
 import type { Runner } from "../runner/runner.js";
-import { judgeChange, recordedBy } from "../settings/operator-settings.js";
+import {
+  judgeChange,
+  recordedBy,
+  type Successor,
+  successorIn,
+  wouldLeave,
+} from "../settings/operator-settings.js";
 import { ScoredDirector } from "./scored-director.js";
 import { withoutNeedlessObstacles, withUnfitCopies } from "./spare-views.js";
 
@@ -124,14 +132,14 @@ export class ScoredStrategy extends PlacementStrategy {
     return this.director.preview(rules);
   }
 
-  plan(request: OperatorRequest, { view }: Owned): RequestPlan | undefined {
+  plan(request: OperatorRequest, { view, world }: Owned): RequestPlan | undefined {
     const { director } = this;
     const record = this.record();
     const { groups } = this.view(view());
     if (request.kind === "restart")
       return restartPlan(request.name, groups, director.followersOf(request.name));
     if (request.kind === "cleanup") return director.planCleanup(request.name);
-    const change = recordedBy(request, this.init.self, () => groups);
+    const change = recordedBy(request, this.init.self, () => groups, this.successors(world));
     if (change === undefined || "refused" in change) return change;
     const judged = judgeChange(change, this.rules, record);
     return "refused" in judged ? judged : director.planChange(judged, changedRecord(record, judged));
@@ -155,9 +163,36 @@ export class ScoredStrategy extends PlacementStrategy {
   }
 
   protected requested(id: number, request: OperatorRequest, owned: Owned, nowMs: number): boolean {
-    const change = recordedBy(request, this.init.self, () => this.view(owned.view()).groups);
-    if (change !== undefined) this.ask(id, request, change, nowMs);
-    return change !== undefined;
+    const groups = (): PolicyView["groups"] => this.view(owned.view()).groups;
+    const change = recordedBy(request, this.init.self, groups, this.successors(owned.world));
+    if (change === undefined) return false;
+    if (request.kind === "move" && request.forMs === undefined && "wish" in change) {
+      const { promotion: ratings } = this.director.stateBy(this.rules, owned.world());
+      this.requests.move(id, change.wish, { groups: groups(), ratings }, nowMs);
+    } else this.ask(id, request, change, nowMs);
+    return true;
+  }
+
+  protected override isNeeded(
+    move: RecordedWish,
+    ratings: PlacementState["promotion"],
+    world: World,
+  ): boolean {
+    const { rules } = this;
+    const record = changedRecord(this.record(), { kind: "revoke", wish: move });
+    return wouldLeave({ rules, state: this.director.stateBy(rules, world, record) }, move, ratings);
+  }
+
+  private successors(world: Owned["world"]): Successor {
+    return (group, from) => {
+      const { rules } = this;
+      const record = changedRecord(this.record(), { kind: "wish", wish: { kind: "ban", group, node: from } });
+      return successorIn(
+        { rules, record, state: this.director.stateBy(rules, world(), record) },
+        group,
+        from,
+      );
+    };
   }
 
   protected override scores(): PlacementStatus["scores"] {

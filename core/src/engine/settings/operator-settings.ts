@@ -1,245 +1,40 @@
-// Requests of operators that change the cluster record. Each is answered once, within a bounded time: when the cluster has reached the state that
-// follows from the change, or with the reason why not.
+// The change of the cluster record that an operator's request stands for, and whether it can be made.
 import type {
   ClusterRecord,
   GroupView,
   OperatorRequest,
   PlacementGroup,
   PlacementRules,
-  PolicyOutput,
-  PolicyView,
   RecordChange,
-  RecordStamp,
 } from "../../ports/index.js";
 import { outlooksOf } from "../forecast/by-rules.js";
 import { refusalOf } from "../forecast/outlook.js";
-import { type Answer, PendingRequests } from "../operator-requests.js";
-import { cannotServe, everyNodeBut, firstOnes } from "../reason.js";
-import type { RecordKeeper } from "../record/record-keeper.js";
+import { cannotServe, firstOnes } from "../reason.js";
 import { isLeftAlone } from "../rules/allocation.js";
 import { finished, placing, whyNotPlaced } from "../rules/place.js";
 import { groupNames, type PlacementState, type Situation, situationOf } from "../rules/situation.js";
 
-/** A cluster also counts as stable while a group waits for news of another node. So a request has failed only if that lasts. */
-const FAILED_AFTER_MS = 2000;
-
-interface Wanted {
-  readonly change: RecordChange;
-  readonly ticket: number;
-  /** The version of the record that contains the change. Undefined: not recorded yet. */
-  stamp: RecordStamp | undefined;
-  changed: boolean;
-  /** Set while the cluster is stable, and not in the wanted state. */
-  failsAtMs?: number | undefined;
-}
-
-export interface Reached {
-  /** The version of the record according to which all groups are claimed. */
-  readonly settled: number;
-  /** The version whose configuration every living node uses. */
-  readonly followed: number;
-  /** The version that every node has, apart from the `absent` ones. */
-  readonly known: number;
-  /** Nodes that this one does not reach. */
-  readonly absent: readonly string[];
-}
-
-export interface RecordRequestsInit {
-  readonly keeper: RecordKeeper;
-  readonly timeoutMs: number;
-  readonly emit: (output: PolicyOutput) => void;
-}
-
-export class RecordRequests {
-  private readonly requests: PendingRequests<Wanted>;
-
-  constructor(private readonly init: RecordRequestsInit) {
-    this.requests = new PendingRequests(init.emit);
-  }
-
-  ask(id: number, change: RecordChange, nowMs: number): void {
-    const full = this.requests.whyFull();
-    if (full !== undefined) return this.requests.refuse(id, full);
-    const { keeper, timeoutMs } = this.init;
-    const ticket = keeper.change(change, nowMs);
-    this.requests.add(id, { change, ticket, stamp: undefined, changed: false }, nowMs + timeoutMs);
-  }
-
-  /** Takes over a request whose change is recorded already. */
-  follow(id: number, recorded: Omit<Wanted, "ticket">, untilMs: number): void {
-    this.requests.add(id, { ...recorded, ticket: 0 }, untilMs);
-  }
-
-  refuse(id: number, reason: string): void {
-    this.requests.refuse(id, reason);
-  }
-
-  /** `view` returns the state of the cluster as this node sees it, and is called only when needed. */
-  advance(reached: Reached, view: () => PolicyView, nowMs: number): void {
-    this.requests.advance((wanted, isLate) => this.judge(wanted, reached, view, isLate, nowMs), nowMs);
-  }
-
-  isEmpty(): boolean {
-    return this.requests.isEmpty();
-  }
-
-  deadline(): number {
-    const failuresMs = this.requests.items().map(({ failsAtMs = Infinity }) => failsAtMs);
-    return Math.min(this.requests.deadline(), ...failuresMs);
-  }
-
-  private judge(
-    wanted: Wanted,
-    reached: Reached,
-    view: () => PolicyView,
-    isLate: boolean,
-    nowMs: number,
-  ): Answer | undefined {
-    const { change } = wanted;
-    if (wanted.stamp === undefined) {
-      const outcome = this.init.keeper.outcome(wanted.ticket);
-      if (outcome === undefined) return undefined;
-      if (outcome.stamp === undefined) return outcome;
-      wanted.stamp = outcome.stamp;
-      wanted.changed = outcome.changed === true;
-    }
-    const followed = change.kind === "configuration" ? reached.followed : reached.known;
-    const seen = Math.min(reached.settled, followed) >= wanted.stamp.version ? view() : undefined;
-    const rests = seen?.stable === true || (seen !== undefined && beginsMaintenance(change));
-    const outcome = rests ? outcomeOf(change, seen.groups, reached.absent) : undefined;
-    if (outcome?.ok === true) {
-      const reason = [outcome.reason, ...remarksOn(change, seen?.groups ?? [])].join("; ");
-      return { ok: true, reason, changed: wanted.changed };
-    }
-    wanted.failsAtMs = outcome && (wanted.failsAtMs ?? nowMs + FAILED_AFTER_MS);
-    if (nowMs < (wanted.failsAtMs ?? Infinity) && !isLate) return undefined;
-    const why = outcome?.reason ?? seen?.why ?? "not every group is where it should be";
-    const inTime = outcome === undefined ? " in time" : "";
-    const reason = `it is recorded, and was not carried out${inTime}: ${why}; it is carried out as soon as possible${howToRevoke(change)}`;
-    return { ok: false, reason, mayStillHappen: true };
-  }
-}
-
-/** Setting maintenance does not stop a group from failing repeatedly, so it does not have to wait for a stable cluster. */
-function beginsMaintenance(change: RecordChange): boolean {
-  return change.kind === "maintenance" ? change.on : change.kind === "mode" && change.mode === "maintenance";
-}
-
-/** How an operator can revoke the change. */
-function howToRevoke(change: RecordChange): string {
-  if (change.kind === "wish") return `, unless \`systole clear ${change.wish.group}\` ends it`;
-  if (change.kind === "disable" && change.on) return `, unless \`systole enable ${change.group}\` ends it`;
-  if (change.kind === "mode" && change.mode !== "online")
-    return `, unless \`systole node online ${change.node}\` ends it`;
-  return "";
-}
-
-/** The result of a change once the cluster is stable. */
-function outcomeOf(change: RecordChange, groups: readonly GroupView[], absent: readonly string[]): Answer {
-  switch (change.kind) {
-    case "mode":
-      if (!absent.includes(change.node)) return modeOutcome(change.node, change.mode, groups);
-      return {
-        ok: true,
-        reason: `${change.node} is not heard; it will be ${MODES[change.mode]} when it returns`,
-      };
-    case "maintenance": {
-      const what = change.group ?? "the whole cluster";
-      return {
-        ok: true,
-        reason: change.on ? `${what} is in maintenance` : `${what} is no longer in maintenance`,
-      };
-    }
-    case "wish": {
-      const { kind, group: name, node, role: banned } = change.wish;
-      const named = viewsOf(name, groups);
-      const promotes =
-        (kind === "move" || banned !== undefined) && named.some(({ promotable }) => promotable);
-      const meant = promotes ? named.filter(({ role }) => role === "promoted") : named;
-      const owners = meant.flatMap(({ owner }) => owner ?? []);
-      const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
-      const ok = kind === "ban" || meant.some(({ owner, state }) => owner === node && state === "started");
-      const obstacle = meant[0]?.obstacles?.find((one) => one.node === node);
-      const why = obstacle === undefined ? meant[0]?.why : cannotServe(node, obstacle.reason).text;
-      return {
-        ok,
-        reason: `${name} ${promotes ? "is promoted" : "runs"} ${where}${ok ? "" : `: ${why ?? "it is not known why"}`}`,
-      };
-    }
-    case "clear":
-      return {
-        ok: true,
-        reason: `no \`move\` or \`ban\` of ${change.group ?? "any group"} is in force any more`,
-      };
-    case "disable": {
-      const named = viewsOf(change.group, groups);
-      const owners = named.flatMap(({ owner, state }) => (state === "stopped" ? [] : (owner ?? [])));
-      const where = owners.length === 0 ? "nowhere" : `on ${owners.join(", ")}`;
-      const ok = named.length === 0 || change.on === (owners.length === 0);
-      const why = ok ? "" : `: ${named[0]?.why ?? "it is not known why"}`;
-      return {
-        ok,
-        reason: `${change.group} is ${change.on ? "disabled" : "enabled"}, and runs ${where}${why}`,
-      };
-    }
-    case "revoke":
-    case "attribute":
-    case "cluster-attribute":
-    case "failures":
-    case "members":
-    case "choose":
-    case "value":
-    case "barrier":
-    case "configuration":
-      return { ok: true, reason: `it is recorded on ${everyNodeBut(absent)}` };
-  }
-}
-
-/** The groups that are down after a change that was meant to move or release groups. */
-function remarksOn(change: RecordChange, groups: readonly GroupView[]): readonly string[] {
-  if (!["mode", "maintenance", "clear"].includes(change.kind) || beginsMaintenance(change)) return [];
-  const down = groups.filter(
-    ({ owner, copyOf, disabledBy }) => (owner ?? copyOf ?? disabledBy) === undefined,
-  );
-  if (down.length === 0) return [];
-  return [
-    `no node runs ${firstOnes(down.map(({ key }) => key)).join(", ")}, and \`systole status\` shows why`,
-  ];
-}
-
-const MODES = { online: "online", standby: "in standby", maintenance: "in maintenance" } as const;
-
 /** The group, or its copies. `name` may be that of a resource. */
-function viewsOf(name: string, groups: readonly GroupView[]): readonly GroupView[] {
+export function viewsOf(name: string, groups: readonly GroupView[]): readonly GroupView[] {
   return groups.filter(
     ({ key, copyOf, resources }) =>
       key === name || copyOf === name || resources.some((resource) => resource.name === name),
   );
 }
 
-function modeOutcome(
-  node: string,
-  mode: "online" | "standby" | "maintenance",
-  groups: readonly GroupView[],
-): Answer {
-  if (mode === "maintenance") return { ok: true, reason: `${node} is in maintenance` };
-  const here = groups.filter(({ owner }) => owner === node).map(({ key }) => key);
-  const runs = here.length === 0 ? "nothing" : firstOnes(here).join(", ");
-  return {
-    ok: mode === "online" || here.length === 0,
-    reason: `${node} is ${MODES[mode]}, and runs ${runs}`,
-  };
-}
-
 // Converts requests that exist for groups with a home node into changes of the record. With placement by rules, a group that was only moved would
 // return at once.
+
+/** The node that would get a group if it had to leave the one where it runs. */
+export type Successor = (group: string, from: string) => string | Refusal;
 
 /** Undefined: the request does not concern the record. */
 export function recordedBy(
   request: OperatorRequest,
   self: string,
   groups: () => readonly GroupView[],
-): RecordChange | { readonly refused: string } | undefined {
+  successorOf: Successor,
+): RecordChange | Refusal | undefined {
   switch (request.kind) {
     case "record":
       return request.change;
@@ -253,7 +48,7 @@ export function recordedBy(
         return { refused: `groups have no home node here; \`systole move GROUP ${self}\` takes one` };
       return { kind: "mode", node: self, mode: "online" };
     case "move":
-      return moved(request, groups());
+      return moved(request, groups(), successorOf);
     case "cleanup":
     case "restart":
     case "fence":
@@ -263,19 +58,23 @@ export function recordedBy(
   }
 }
 
-/** A move without a target bans the group from the node where it runs, so that it goes to the next one. A primary goes to its only standby. */
+/** Without a target, a group goes to its successor, and a primary to its only standby. */
 function moved(
   { group, to, forMs }: Extract<OperatorRequest, { readonly kind: "move" }>,
   groups: readonly GroupView[],
-): RecordChange | { readonly refused: string } {
-  const lasts = forMs === undefined ? {} : { forMs };
-  if (to !== undefined) return { kind: "wish", wish: { kind: "move", group, node: to, ...lasts } };
+  successorOf: Successor,
+): RecordChange | Refusal {
   const meant = viewsOf(group, groups);
+  const name = meant[0]?.copyOf ?? meant[0]?.key ?? group;
+  const moveTo = (node: string): RecordChange => ({
+    kind: "wish",
+    wish: { kind: "move", group: name, node, ...(forMs !== undefined && { forMs }) },
+  });
+  if (to !== undefined) return moveTo(to);
   if (meant.some(({ copyOf }) => copyOf !== undefined)) {
     const spare = meant.filter(({ promotable, role, state }) => promotable && !role && state === "started");
     const [only] = spare;
-    if (only !== undefined && spare.length === 1)
-      return { kind: "wish", wish: { kind: "move", group, node: only.home, ...lasts } };
+    if (only !== undefined && spare.length === 1) return moveTo(only.home);
     const advice = meant[0]?.promotable
       ? `move ${group} NODE\` promotes the copy on one`
       : `ban ${group} NODE\` keeps it from one`;
@@ -284,14 +83,15 @@ function moved(
   const node = meant[0]?.owner;
   if (node === undefined)
     return { refused: `${group} runs nowhere, so it cannot be moved away; name a node` };
-  return { kind: "wish", wish: { kind: "ban", group, node, ...lasts } };
+  const next = successorOf(name, node);
+  return typeof next === "string" ? moveTo(next) : next;
 }
 
-/** Checks whether a requested change is possible, and replaces names of resources by the names of their groups. */
 interface Refusal {
   readonly refused: string;
 }
 
+/** Checks whether a requested change is possible, and replaces names of resources by the names of their groups. */
 export function judgeChange(
   change: RecordChange,
   rules: PlacementRules,
@@ -406,6 +206,39 @@ export function obstacleTo(change: RecordChange, changed: Changed): string | und
   return (
     whyItStays(changed, { group }) ??
     `${group} cannot ${isPromotable(group, rules) ? "be promoted" : "run"} on ${node}: ${why}`
+  );
+}
+
+/** `changed`: the state in which the group is banned from its node. */
+export function successorIn(changed: Changed, group: string, from: string): string | Refusal {
+  const refused = refusalToVacate(changed, { group, node: from });
+  if (refused !== undefined) return { refused };
+  const { instances } = finished(placing(changed.rules, changed.state));
+  return instances.find((one) => one.group === group)?.node ?? noSuccessor(group, from);
+}
+
+export function noSuccessor(group: string, from: string): Refusal {
+  return {
+    refused: `${group} stays on ${from}, because no other node can run it; \`systole status\` shows the nodes and the bans`,
+  };
+}
+
+/**
+ * Whether the rules would move a group away from `node` at once, or when the delay of its failback is over. A former primary is not rated until it
+ * has caught up, so a copy without a rating counts with the one in `earlier`.
+ */
+export function wouldLeave(
+  { rules, state }: Omit<Changed, "record">,
+  { group, node }: { readonly group: string; readonly node: string },
+  earlier: PlacementState["promotion"],
+): boolean {
+  const nodes = state.nodes.map(({ onlineSinceMs: _, ...undelayed }) => undelayed);
+  const rated = state.promotion.filter(({ score }) => score >= 0);
+  const unrated = earlier.filter(
+    (one) => !rated.some((now) => now.group === one.group && now.node === one.node),
+  );
+  return (
+    whyNotPlaced(rules, { ...state, nodes, promotion: [...rated, ...unrated] }, group, node) !== undefined
   );
 }
 

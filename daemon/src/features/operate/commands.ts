@@ -45,7 +45,7 @@ export const commands: Commands = (program, terminal, machine) => {
   operation("move", "move one group to a node; without a node, to the next that can run it")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
     .argument("[node]", "the node to run it on")
-    .addOption(lasting())
+    .addOption(lasting("keep the node preferred for so long, e.g. 10m"))
     .option(...YES)
     .action((group: string, node: string | undefined, options: CostOptions & Lasting) =>
       moveGroups(machine, { command: "move", group, to: node, forMs: options.for }, options, terminal),
@@ -90,7 +90,7 @@ const addRecordCommands: Commands = (program, terminal, machine) => {
     .argument("[node]", "the node that must not run it")
     .option("--promotion", "let the copy on the node run, but never promote it")
     .option(...YES)
-    .addOption(lasting())
+    .addOption(lasting("how long it lasts, e.g. 10m; without it, until `systole clear`"))
     .action(async (group: string, node: string | undefined, options: BanOptions & Lasting) => {
       const command = options.promotion === true ? "ban-promotion" : "ban";
       return takeOut(machine, { command, group, node, forMs: options.for }, options, terminal);

@@ -51,13 +51,6 @@ describe("requests of operators in a cluster with placement rules", () => {
     expect(cluster.view("echo").record?.modes).toEqual({ alpha: "standby" });
   });
 
-  it("move: the group stays on the new node until `systole clear`", () => {
-    expect(asked("bravo", { kind: "move", group: "web", to: "echo" })).toMatchObject({ ok: true });
-    expect(whereabouts(cluster, "web")).toEqual({ web: "echo" });
-    asked("bravo", { kind: "record", change: { kind: "clear", group: "web" } });
-    expect(whereabouts(cluster, "web")).toEqual({ web: "alpha" });
-  });
-
   it("ban: ends after the given time", () => {
     const wish = { kind: "ban", group: "web", node: "alpha", forMs: 10_000 } as const;
     expect(asked("charlie", { kind: "record", change: { kind: "wish", wish } })).toMatchObject({ ok: true });
@@ -83,13 +76,6 @@ describe("requests of operators in a cluster with placement rules", () => {
     cluster.start("delta");
     cluster.run(5000);
     expect(whereabouts(cluster, "web")).toEqual({ web: "alpha" });
-  });
-
-  it("move: a failed one may still happen, and the answer says how to end it", () => {
-    cluster.failures.set("bravo web start", { ok: false, kind: "error", reason: "no space left" });
-    const answer = asked("alpha", { kind: "move", group: "web", to: "bravo" });
-    expect(answer).toMatchObject({ ok: false, mayStillHappen: true });
-    expect(answer.reason).toContain("unless `systole clear web` ends it");
   });
 
   it("move: still carried out when the coordinator dies", () => {
