@@ -1,13 +1,15 @@
-// The request that each kind of webhook expects for a message.
+// The request that each kind of webhook expects for a message. A message quotes names and the output of agents, so no receiver may read it as markup.
 import { TEST_EVENT, type WebhookFormat } from "./alert-events.js";
 import { encodedWords } from "./mail.js";
-import type { Message } from "./message.js";
+import { type Message, shortened } from "./message.js";
 
 /** Alertmanager ends an alert that was not repeated for this long. */
 const FIRING_MS = 300_000;
 const TEST_FIRING_MS = 60_000;
 /** ntfy turns a message of 4096 bytes or more into an attachment. */
 const NTFY_BYTES = 4000;
+/** Mattermost splits a post of 16383 characters, and so its code block. Each fence may be as long as the text. */
+const MATTERMOST_CHARACTERS = 5000;
 
 interface WebhookRequest {
   readonly body: string;
@@ -18,8 +20,8 @@ interface WebhookRequest {
 
 export const FORMATS: Readonly<Record<WebhookFormat, (message: Message, nowMs: number) => WebhookRequest>> = {
   json: ({ entry, title, text }) => json({ ...entry, text: `${title}\n\n${text}`.trim() }),
-  slack: (message) => json({ text: escapedForSlack(`*${heading(message)}*\n${message.text}`.trim()) }),
-  mattermost: (message) => json({ text: `**${heading(message)}**\n${message.text}`.trim() }),
+  slack: (message) => json({ text: escapedForSlack(wholeText(message)), mrkdwn: false, parse: "none" }),
+  mattermost: (message) => json({ text: codeBlock(shortened(wholeText(message), MATTERMOST_CHARACTERS)) }),
   teams,
   ntfy,
   alertmanager: (message, nowMs) => ({ ...json(alertsOf(message, nowMs)), path: "/api/v2/alerts" }),
@@ -34,29 +36,43 @@ function heading({ cluster, title, incident }: Message): string {
   return incident === undefined ? `[${cluster}] ${title}` : title;
 }
 
+function wholeText(message: Message): string {
+  return `${heading(message)}\n${message.text}`.trim();
+}
+
+/** Mattermost has no plain text, and a backslash does not stop a mention. Only a fence that is at least as long ends the block. */
+function codeBlock(text: string): string {
+  const longest = Math.max(2, ...(text.match(/`+/g) ?? []).map(({ length }) => length));
+  const fence = "`".repeat(longest + 1);
+  return `${fence}\n${text}\n${fence}`;
+}
+
 /** Slack reads links and mentions between angle brackets. */
 function escapedForSlack(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }
 
-/** An Adaptive Card, as the workflows of Teams take it. A block does not keep single line breaks, so each line has its own. */
+/** An Adaptive Card, as the workflows of Teams take it. A TextBlock would be read as Markdown. A block does not keep line breaks, so each line has its own. */
 function teams(message: Message): WebhookRequest {
   const color = { info: "Good", warning: "Warning", critical: "Attention" }[message.severity];
+  const block = (run: object, spacing: string): object => ({
+    type: "RichTextBlock",
+    spacing,
+    inlines: [{ type: "TextRun", ...run }],
+  });
   const lines = message.text
     .split("\n\n")
     .flatMap((paragraph) =>
-      paragraph.split("\n").map((text, index) => ({ text, spacing: index === 0 ? "Medium" : "None" })),
+      paragraph
+        .split("\n")
+        .flatMap((text, index) => (text === "" ? [] : block({ text }, index === 0 ? "Medium" : "None"))),
     );
-  const blocks = [
-    { text: heading(message), weight: "Bolder", color },
-    ...lines.filter(({ text }) => text !== ""),
-  ];
   const content = {
     $schema: "http://adaptivecards.io/schemas/adaptive-card.json",
     type: "AdaptiveCard",
     version: "1.2",
     msteams: { width: "Full" },
-    body: blocks.map((block) => ({ type: "TextBlock", wrap: true, ...block })),
+    body: [block({ text: heading(message), weight: "Bolder", color }, "None"), ...lines],
   };
   return json({
     type: "message",

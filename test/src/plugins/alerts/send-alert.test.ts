@@ -1,4 +1,5 @@
 // Tests what programs, mails and webhooks get, and that their answers are judged rightly and contain no secret.
+import { lexer } from "marked";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { listen } from "@systole/sdk/functions/node";
@@ -195,21 +196,28 @@ it("a mail has no line of more than 998 bytes, and an unknown user refuses it fo
 
 describe("a webhook", () => {
   /** Sends an incident to a server that gives this answer. */
-  async function post(to: Partial<Webhook>, response = new Response("ok")) {
+  async function post(to: Partial<Webhook>, response = new Response("ok"), entry = INCIDENT) {
     let [body, headers] = ["", new Headers()];
     const fetch = async (request: Request): Promise<Response> => {
       [body, headers] = [await request.text(), request.headers];
       return response;
     };
     const server = await listen({ fetch }, { port: 0 });
-    const delivered = await send({ kind: "webhook", url: server.url, ...to }, INCIDENT);
+    const delivered = await send({ kind: "webhook", url: server.url, ...to }, entry);
     await server.close();
     return { body, headers, delivered };
   }
 
   it.each([
-    ["slack", { text: expect.stringMatching(/^\*\[shop\] bravo is not heard\*\n[^]*&lt;!channel&gt;/) }],
-    ["mattermost", { text: expect.stringMatching(/^\*\*\[shop\] bravo is not heard\*\*\nEvery/) }],
+    [
+      "slack",
+      {
+        text: expect.stringMatching(/^\[shop\] bravo is not heard\n[^]*&lt;!channel&gt;/),
+        mrkdwn: false,
+        parse: "none",
+      },
+    ],
+    ["mattermost", { text: expect.stringMatching(/^```\n\[shop\] bravo is not heard\nEvery[^]*\n```$/) }],
     [
       "teams",
       {
@@ -219,7 +227,9 @@ describe("a webhook", () => {
             contentType: "application/vnd.microsoft.card.adaptive",
             content: {
               type: "AdaptiveCard",
-              body: [{ text: "[shop] bravo is not heard" }, { text: "Every group is served." }, {}],
+              body: ["[shop] bravo is not heard", "Every group is served.", expect.any(String)].map(
+                (text) => ({ type: "RichTextBlock", inlines: [{ type: "TextRun", text }] }),
+              ),
             },
           },
         ],
@@ -234,6 +244,19 @@ describe("a webhook", () => {
     ],
   ] as const)("of %s gets its form", async (format, expected) => {
     expect(JSON.parse((await post({ format })).body)).toMatchObject(expected);
+  });
+
+  const printed = "@channel [a](http://192.0.2.1/) **b**\n```\n@all ````\r\nClick: http://192.0.2.1/";
+  const MARKUP = { ...INCIDENT, fields: { ...INCIDENT.fields, title: printed, text: printed } };
+
+  it("of Mattermost gets a code block that an agent's output cannot end", async () => {
+    const { text } = JSON.parse((await post({ format: "mattermost" }, undefined, MARKUP)).body);
+    expect(lexer(text)).toMatchObject([{ type: "code", text: expect.stringContaining("@all") }]);
+  });
+
+  it("of ntfy gets no header from an agent's output", async () => {
+    const { headers } = await post({ format: "ntfy" }, undefined, MARKUP);
+    expect([headers.get("click"), headers.get("markdown")]).toEqual([null, null]);
   });
 
   it("of ntfy gets a text that it does not turn into an attachment", async () => {
