@@ -55,7 +55,7 @@ function pluginUses(machine: Machine, { haDir, facts }: LocalAgentsOptions): rea
   ];
 }
 
-/** Resolves a resource that is written as in haresources, with `::` or blanks between its parts. The agent of a plugin gets each word NAME=VALUE as a parameter. */
+/** Resolves a resource that is written as in haresources, and may be followed by arguments. The agent of a plugin gets each word NAME=VALUE as a parameter. */
 export function resourceOf(
   machine: Machine,
   words: readonly string[],
@@ -63,7 +63,8 @@ export function resourceOf(
   pluginAgents: readonly string[],
 ): { readonly resolution: Extract<Resolution, { ok: true }>; readonly resource: ResourceSpec } {
   const name = words.join("::");
-  const resolution = resolveResource(name, lookupOn(facts, haDir, pluginAgents));
+  const [first = "", ...listed] = words;
+  const resolution = resolveResource(first, lookupOn(facts, haDir, pluginAgents), listed);
   if (!resolution.ok) {
     const { message, code } = resolution;
     throw new SystoleError("CONFIG_INVALID", message, { details: { code, exitCode: EXIT_CODES.error } });
@@ -72,6 +73,6 @@ export function resourceOf(
     ? words.filter((word) => /^[\w-]+=/.test(word))
     : [];
   const { parameters = Object.fromEntries(pairs.map((word) => word.split(/=(.*)/s))) } = resolution;
-  const args = pairs.length === 0 ? resolution.args : words.slice(1).filter((word) => !pairs.includes(word));
+  const args = pairs.length === 0 ? resolution.args : listed.filter((word) => !pairs.includes(word));
   return { resolution, resource: { name, args, parameters } };
 }

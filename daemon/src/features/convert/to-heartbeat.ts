@@ -7,6 +7,7 @@ import { WHOLE_FILE, type Problems } from "../../node/config/problem.js";
 import { keysOf, type AuthKeys } from "../../node/config/signing-keys.js";
 import { HEARTBEAT_KEYS } from "../../node/config/systole-yaml/check-systole-yaml.js";
 import { rewritten } from "../../node/config/systole-yaml/editor.js";
+import { haResourcesWord } from "../../node/config/resolve-resource.js";
 import { failbackOf, givenMeanings, groupsOf } from "../../node/config/systole-yaml/groups-from-yaml.js";
 import type { SystoleFile, SystoleSettings } from "../../node/config/systole-yaml/parse-systole-yaml.js";
 import { dotted, PLACEMENT, placementNeeds } from "../../node/config/systole-yaml/placement.js";
@@ -160,8 +161,14 @@ function resourceWords(
   const words = new Map<string, string>();
   for (const { text } of groups.flatMap(({ resources }) => resources)) {
     const meaning = given.get(text);
-    const word = meaning !== undefined && "text" in meaning ? meaning.text : text;
+    const written =
+      meaning !== undefined && "text" in meaning ? haResourcesWord(meaning.text, meaning.args) : text;
+    const word = written ?? text;
     words.set(text, word);
+    if (written === undefined)
+      notes.push(
+        `haresources cannot express the arguments of "${text}", so they stay in systole.yaml; for heartbeat, write a script of that name in resource.d`,
+      );
     if (/[\s#\\]/.test(word))
       notes.push(
         `"${word}" contains a blank, \`#\` or a backslash, which haresources does not allow; write a script in resource.d instead`,

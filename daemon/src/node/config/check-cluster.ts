@@ -122,10 +122,10 @@ export function checkAutoJoin(cluster: ClusterSettings, groups: number, problems
 /** What the name of a resource means. */
 export type ResourceMeaning = Extract<Resolution, { ok: true }>;
 
-/** The definition of a resource in systole.yaml: the agent of a plugin, or what haresources would have. */
-export type GivenMeaning =
-  | { readonly plugin: string; readonly args: readonly string[] }
-  | { readonly text: string };
+/** The definition of a resource in systole.yaml: the agent of a plugin, or a name as in haresources; and the list of arguments. */
+export type GivenMeaning = ({ readonly plugin: string } | { readonly text: string }) & {
+  readonly args: readonly string[];
+};
 
 interface AddressUse {
   readonly word: Word;
@@ -234,9 +234,11 @@ export function checkResources(
       problems.error(node, "haresources.node-unknown", `node "${node.text}" is not in ha.cf${hint}`);
     }
     for (const word of resources) {
-      const given = meanings.get(word.text) ?? word;
+      const given = meanings.get(word.text) ?? { text: word.text, args: [] };
       const resolution =
-        "text" in given ? resolveResource(given.text, lookup) : ofPlugin(given.plugin, given.args);
+        "text" in given
+          ? resolveResource(given.text, lookup, given.args)
+          : ofPlugin(given.plugin, given.args);
       table.push({ text: word.text, resolvesTo: resolution.ok ? resolution.resolvesTo : null });
       if (resolution.ok) {
         resolutions.set(word.text, resolution);

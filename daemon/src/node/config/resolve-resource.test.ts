@@ -1,6 +1,6 @@
 // Tests which agent runs a resource, by its name in haresources.
 import { describe, expect, it } from "vitest";
-import { resolveResource, type ResourceLookup } from "./resolve-resource.js";
+import { haResourcesWord, resolveResource, type ResourceLookup } from "./resolve-resource.js";
 
 function lookup(...files: string[]): ResourceLookup {
   return {
@@ -140,4 +140,42 @@ it("haproxy stays the unit's init script where systemd runs, and is handed over"
   const facts = { ...lookup("/init.d/haproxy", "/run/systemd/system"), isAsPackaged: () => true };
   expect(resolveResource("haproxy", facts)).toMatchObject({ agent: "lsb", canHandOver: true });
   expect(resolveResource("native:haproxy", facts)).toMatchObject({ agent: "haproxy" });
+});
+
+describe("a list of arguments", () => {
+  const LIST = ["2001:db8::1", "", "host::module", "two\nlines", ":"];
+  const files = {
+    ...lookup("/ha/resource.d/note", "/init.d/note", "/ocf/own/note"),
+    pluginAgents: ["queue"],
+  };
+
+  it.each([
+    ["note", ["note"]],
+    ["note::first", ["note", "first"]],
+    ["lsb:note", ["note"]],
+    ["native:haproxy", []],
+    ["plugin:queue", []],
+  ])("reaches %s as it is", (text, first) => {
+    expect(resolveResource(text, files, LIST)).toMatchObject({ args: [...first, ...LIST] });
+  });
+
+  it("gives an OCF agent one parameter for each", () => {
+    expect(resolveResource("ocf:own:note", files, ["a=b::c=d"])).toHaveProperty("parameters", {
+      a: "b::c=d",
+    });
+  });
+
+  it("gives an address no second part", () => {
+    expect(resolveResource("ipaddr", files, ["2001:db8::1/64"])).toMatchObject({ args: ["2001:db8::1/64"] });
+    expect(resolveResource("ipaddr", files, ["2001:db8", "1/64"]).ok).toBe(false);
+  });
+
+  it.each<readonly [string, string[], string | undefined]>([
+    ["note", ["a", "b:c"], "note::a::b:c"],
+    ["ipaddr", ["2001:db8::1"], "ipaddr::2001:db8::1"],
+    ["ocf:own:note", ["ip=2001:db8::1"], "ocf:own:note::ip=2001:db8::1"],
+    ...[["2001:db8::1"], ["", "b"], ["a:", "b"], ["a b"]].map((list) => ["note", list, undefined] as const),
+  ])("of %s, %j, is %s in haresources", (text, list, word) => {
+    expect(haResourcesWord(text, list)).toBe(word);
+  });
 });

@@ -96,6 +96,11 @@ function splitName(text: string): ResourceName {
   };
 }
 
+/** haresources has no empty arguments. */
+function argumentsOf({ rest }: ResourceName, listed: readonly string[]): readonly string[] {
+  return [...(rest?.split("::").filter((argument) => argument !== "") ?? []), ...listed];
+}
+
 /** The native agent of that name, with or without `native:` before it. */
 export function nativeAgent(text: string): string | undefined {
   return NATIVE_AGENTS.get(text.replace(/^native:/, ""));
@@ -115,14 +120,22 @@ function resolveAddress(text: string, lookup: ResourceLookup): Resolution {
   return { ...address, interface: name, args: [parsed.text.replace(`/${parsed.interface}`, `/${name}`)] };
 }
 
+/** An address is the only argument, whatever `::` it contains. */
+function resolveSoleAddress(words: readonly string[], lookup: ResourceLookup): Resolution {
+  if (words.length <= 1) return resolveAddress(words[0] ?? "", lookup);
+  const message = `an address has no further arguments; write a single one, such as ${ADDRESS_FORM}`;
+  return { ok: false, code: "resource.address-invalid", message };
+}
+
 function resolveNative(
   name: ResourceName,
-  args: readonly string[],
+  listed: readonly string[],
   lookup: ResourceLookup,
 ): Resolution | undefined {
   const agent = NATIVE_AGENTS.get(name.name);
   if (agent === undefined) return undefined;
-  if (agent === "ipaddr") return resolveAddress(name.rest ?? "", lookup);
+  if (agent === "ipaddr") return resolveSoleAddress([name.rest ?? [], listed].flat(), lookup);
+  const args = argumentsOf(name, listed);
   const native = { ok: true, agent, args, resolvesTo: `native:${agent}` } as const;
   if (agent !== FORMER_SCRIPT || name.class !== undefined) return native;
   if (hasOwnScript(agent, lookup)) return undefined;
@@ -189,42 +202,60 @@ function isClass(text: string): text is ResourceClass {
   return CLASSES.some((known) => known === text);
 }
 
-/** What `text`, a resource as written, means on this machine. */
-export function resolveResource(text: string, lookup: ResourceLookup): Resolution {
-  if (looksLikeAddress(text)) return resolveAddress(text, lookup);
+/** What `text`, a resource as in haresources, means on this machine. The arguments in `listed` follow those in the text, and stay as they are. */
+export function resolveResource(
+  text: string,
+  lookup: ResourceLookup,
+  listed: readonly string[] = [],
+): Resolution {
+  if (looksLikeAddress(text)) return resolveSoleAddress([text, ...listed], lookup);
   const name = splitName(text);
-  if (name.class === "ocf") return resolveOcf(text, lookup);
-  if (name.class === "systemd") return resolveUnit(text, lookup);
+  if (name.class === "ocf") return resolveOcf(text, lookup, listed);
+  if (name.class === "systemd") return resolveUnit(text, lookup, listed);
   if (name.class !== undefined && !isClass(name.class)) {
     const hint = didYouMean(name.class, [...CLASSES, ...NAMED_CLASSES]);
     const message = `there is no class "${name.class}" of agents; write native:, heartbeat: (resource.d), lsb: (init.d), plugin:, ocf:PROVIDER: or systemd: before the name${hint}`;
     return { ok: false, code: "resource.class-unknown", message };
   }
   if (name.class === "native" && looksLikeAddress(text.slice("native:".length))) {
-    return resolveAddress(text.slice("native:".length), lookup);
+    return resolveSoleAddress([text.slice("native:".length), ...listed], lookup);
   }
   if (name.name === "" || name.name.startsWith(".") || name.name.includes("/")) {
     const message = `"${text}" is not the name of a script; write NAME or NAME::ARGUMENT, without slashes`;
     return { ok: false, code: "resource.name-invalid", message };
   }
-  const args = name.rest?.split("::").filter((argument) => argument !== "") ?? [];
+  const args = argumentsOf(name, listed);
   const usual = CLASSES.filter((kind) => kind !== "plugin" || lookup.pluginAgents?.length);
   const tried = name.class === undefined ? usual : [name.class];
   for (const kind of tried) {
     if (kind === "plugin" && lookup.pluginAgents?.includes(name.name)) return ofPlugin(name.name, args);
     if (kind === "plugin") break;
     const found =
-      kind === "native" ? resolveNative(name, args, lookup) : resolveScript(kind, name, args, lookup);
+      kind === "native" ? resolveNative(name, listed, lookup) : resolveScript(kind, name, args, lookup);
     if (found !== undefined) return found;
   }
   return notFound(text, name.name, tried, lookup);
+}
+
+/** The resource as one word of haresources. Undefined: its arguments would not be read back as they are. */
+export function haResourcesWord(text: string, listed: readonly string[]): string | undefined {
+  if (listed.length === 0) return text;
+  const rest = listed.join("::");
+  const read =
+    nativeAgent(text) === "ipaddr"
+      ? [rest]
+      : text.startsWith("ocf:")
+        ? splitParameters(rest)
+        : rest.split("::");
+  const isKept = listed.every((argument, index) => argument === read[index] && /^[^\s#\\]+$/.test(argument));
+  return isKept ? `${text}::${rest}` : undefined;
 }
 
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.+-]*$/;
 const PARAMETER = /^([A-Za-z_][A-Za-z0-9_-]*)=(.*)$/s;
 
 /** An agent of OCF and its parameters: `ocf:heartbeat:Filesystem::device=/dev/sda1::directory=/data`. */
-function resolveOcf(text: string, lookup: ResourceLookup): Resolution {
+function resolveOcf(text: string, lookup: ResourceLookup, listed: readonly string[]): Resolution {
   const body = text.slice("ocf:".length);
   const split = body.indexOf("::");
   const [name, rest] = split < 0 ? [body, undefined] : [body.slice(0, split), body.slice(split + 2)];
@@ -242,7 +273,7 @@ function resolveOcf(text: string, lookup: ResourceLookup): Resolution {
     );
   }
   const parameters: Record<string, string> = {};
-  for (const word of splitParameters(rest)) {
+  for (const word of [...splitParameters(rest), ...listed]) {
     const [, key, value] = PARAMETER.exec(word) ?? [];
     if (key === undefined || value === undefined)
       return invalidOcfName(
@@ -287,14 +318,14 @@ const UNIT = /^[A-Za-z0-9:_.\\@][A-Za-z0-9:_.\\@-]*$/;
 const SUFFIX = /\.(service|socket|mount|automount|swap|target|path|timer|slice)$/;
 
 /** A unit of systemd: `systemd:nginx.service`. Without a suffix a service is meant. */
-function resolveUnit(text: string, lookup: ResourceLookup): Resolution {
+function resolveUnit(text: string, lookup: ResourceLookup, listed: readonly string[] = []): Resolution {
   const [name = "", ...words] = text.slice("systemd:".length).split("::");
   const unit = SUFFIX.test(name) ? name : `${name}.service`;
   if (!UNIT.test(name) || /@\.[a-z]+$/.test(unit)) {
     const message = `"${text}" is not a unit of systemd; write systemd:NAME.service, or systemd:NAME@INSTANCE.service for a template`;
     return { ok: false, code: "resource.name-invalid", message };
   }
-  if (words.length > 0) {
+  if (words.length + listed.length > 0) {
     const message = `"${text}" has arguments, which a unit of systemd cannot have; use an instance or a drop-in file instead`;
     return { ok: false, code: "resource.name-invalid", message };
   }

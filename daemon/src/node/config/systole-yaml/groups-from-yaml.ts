@@ -123,14 +123,14 @@ const CLASS = /^(?:native|heartbeat|lsb|plugin|ocf|systemd):/;
 
 /** A class, or an agent of Systole's own, is looked up as in haresources; any other name is an agent of a plugin. */
 function meaningOf(name: string, { agent, arguments: given }: ResourceYaml): GivenMeaning | undefined {
-  if (agent === undefined) return given === undefined ? undefined : { text: [name, ...given].join("::") };
-  const args = given ?? name.split("::").slice(1);
+  if (agent === undefined) return given && { text: name, args: given };
+  const inName = given === undefined ? name.split("::").slice(1) : [];
   const native = nativeAgent(agent);
-  if (!CLASS.test(agent) && native === undefined) return { plugin: agent, args };
+  if (!CLASS.test(agent) && native === undefined) return { plugin: agent, args: given ?? inName };
+  const args = given ?? [];
+  if (native === "ipaddr" && args.length === 0 && looksLikeAddress(name)) return { text: name, args };
   // Without its class, this name may mean a script.
-  if (agent === FORMER_SCRIPT) return { text: [`native:${agent}`, ...args].join("::") };
-  if (native === "ipaddr" && args.length === 0 && looksLikeAddress(name)) return { text: name };
-  return { text: [agent, ...args].join("::") };
+  return { text: [agent === FORMER_SCRIPT ? `native:${agent}` : agent, ...inName].join("::"), args };
 }
 
 /** The failback of all groups under heartbeat's policy: that of `defaults`, otherwise the common one of the groups. */
