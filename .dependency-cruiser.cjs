@@ -178,7 +178,7 @@ module.exports = {
       name: "signed-calls-have-no-node",
       severity: "error",
       from: { path: "^core/src/http", pathNot: test },
-      to: { pathNot: "^core/src/(http|ports)" },
+      to: { pathNot: "^core/src/(http|ports|host/http-client)" },
     },
     {
       name: "sdk-sees-ports-and-signed-calls-only",
@@ -206,7 +206,7 @@ module.exports = {
       severity: "error",
       from: { path: "^sdk/src/functions/node\\.ts$" },
       to: {
-        pathNot: "^((node:)?(https?|net|crypto|fs/promises)$|core/(src|dist)/(http|ports))",
+        pathNot: "^((node:)?(https?|net|crypto|fs/promises)$|core/(src|dist)/(http|ports|host/http-client))",
       },
     },
     {

@@ -1,4 +1,5 @@
 // Tests that the witness refuses replayed, forged and invalid questions, and that nodes refuse invalid answers.
+import { HttpClient } from "@systole/sdk/functions/node";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { WitnessClient } from "./client.js";
 import { clusterKey } from "./witness.js";
@@ -12,12 +13,12 @@ let bravo: WitnessClient;
 
 beforeEach(async () => {
   network = new WitnessNetwork();
-  vi.stubGlobal("fetch", network.fetch);
+  vi.spyOn(HttpClient.prototype, "fetch").mockImplementation(network.fetch);
   await network.registerCluster();
   alpha = await network.node();
   bravo = await network.node();
 });
-afterEach(() => void vi.unstubAllGlobals());
+afterEach(() => void vi.restoreAllMocks());
 
 /** Sends a recorded request again, and returns the HTTP status. */
 async function replay(request: Request | undefined): Promise<number> {

@@ -1,6 +1,6 @@
 // The objects of an S3 bucket as stores of texts. The version of a text is its ETag, and each write has a condition.
 import { type Clock, errorText, pause, timeLimit } from "@systole/sdk";
-import { type Fetch, readBody } from "@systole/sdk/http";
+import { type Fetch, httpFetch, readBody } from "@systole/sdk/http";
 import { AwsV4Signer } from "aws4fetch";
 import { type BucketAddress, objectUrl, REGION } from "./bucket-address.js";
 import type { TextStore } from "./leases.js";
@@ -122,7 +122,7 @@ export class BucketObjects {
     // A server that compresses an answer changes its ETag. Proxies change this header, so it is not signed.
     signed.headers.set("accept-encoding", "identity");
     const init = { method, headers: signed.headers, body: body ?? null, signal, redirect: "manual" } as const;
-    const response = await (this.#init.fetch ?? fetch)(url, init);
+    const response = await (this.#init.fetch?.(url, init) ?? httpFetch(url, init, MAX_CALL_BYTES));
     const text = await readBody(response, MAX_CALL_BYTES);
     if (text === undefined) throw new Error(`${name} has more than ${MAX_CALL_BYTES} bytes`);
     const code = response.ok ? "" : (elementOf(text, "Code") ?? "");

@@ -21,7 +21,7 @@ export interface WitnessClientInit {
   readonly clock: Clock;
   /** Time limit for one attempt. Default 1500. */
   readonly attemptTimeoutMs?: number;
-  /** Sends the requests. Default: the global `fetch`. */
+  /** Sends the requests. Default: `httpFetch`. */
   readonly fetch?: Fetch;
 }
 

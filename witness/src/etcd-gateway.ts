@@ -1,4 +1,5 @@
 /** Calls etcd through its HTTP gateway: chooses one of several members, and signs in if etcd requires it. @packageDocumentation */
+import { httpFetch } from "@systole/sdk/http";
 
 export interface EtcdGatewayInit {
   /** Addresses of the members, such as `http://127.0.0.1:2379`. After a failed call, the next member is used. */
@@ -7,7 +8,7 @@ export interface EtcdGatewayInit {
   readonly headers?: Readonly<Record<string, string>>;
   /** Absent: etcd requires no authentication. */
   readonly user?: { readonly name: string; readonly password: string };
-  /** Sends the requests, for example with the CA of the members. Default: the global `fetch`. */
+  /** Sends the requests, for example with the CA of the members. Default: `httpFetch`. */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
 }
 
@@ -57,7 +58,7 @@ export class EtcdGateway {
   }
 
   #post(endpoint: string, path: string, body: unknown, signal: AbortSignal): Promise<Response> {
-    const { headers, fetch: ask = fetch } = this.#init;
+    const { headers, fetch: ask = httpFetch } = this.#init;
     const signed = this.#token === undefined ? headers : { ...headers, authorization: this.#token };
     const init = { method: "POST", body: JSON.stringify(body), signal };
     return ask(`${endpoint}/v3/${path}`, { ...init, ...(signed && { headers: signed }) });

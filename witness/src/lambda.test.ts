@@ -1,4 +1,5 @@
 // Tests the witness on AWS Lambda with questions by HTTP and MQTT, and with other events.
+import { HttpClient } from "@systole/sdk/functions/node";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { answerTopic, lambdaWitness, type WitnessMessage } from "./lambda.js";
 import { live, WitnessNetwork } from "./testing/witness-and-nodes.js";
@@ -9,10 +10,10 @@ let published: { readonly topic: string; readonly payload: string }[];
 beforeEach(async () => {
   published = [];
   network = new WitnessNetwork();
-  vi.stubGlobal("fetch", network.fetch);
+  vi.spyOn(HttpClient.prototype, "fetch").mockImplementation(network.fetch);
   await network.registerCluster();
 });
-afterEach(() => void vi.unstubAllGlobals());
+afterEach(() => void vi.restoreAllMocks());
 
 /** The MQTT message that a node would publish instead of this request. */
 async function messageOf(request: Request): Promise<WitnessMessage> {

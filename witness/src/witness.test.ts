@@ -1,4 +1,5 @@
 // Tests the lease through signed calls: its holder, length and epoch, wrong clocks, and a witness that has lost its data.
+import { HttpClient } from "@systole/sdk/functions/node";
 import { VirtualClock } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { clusterKey } from "./witness.js";
@@ -14,13 +15,13 @@ let bravo: WitnessClient;
 
 async function connect(init: ConstructorParameters<typeof WitnessNetwork>[0] = {}): Promise<void> {
   network = new WitnessNetwork(init);
-  vi.stubGlobal("fetch", network.fetch);
+  vi.spyOn(HttpClient.prototype, "fetch").mockImplementation(network.fetch);
   await network.registerCluster();
   alpha = await network.node();
   bravo = await network.node();
 }
 beforeEach(() => connect());
-afterEach(() => void vi.unstubAllGlobals());
+afterEach(() => void vi.restoreAllMocks());
 
 async function acquire(node: WitnessClient, holder: string, ttlMs = TTL_MS): Promise<Answer> {
   const asked = await node.acquire(holder, ttlMs, live());
@@ -51,7 +52,7 @@ describe("a lease", () => {
 
   it("is granted to another node later if the clocks of several instances may differ", async () => {
     network = new WitnessNetwork();
-    vi.stubGlobal("fetch", network.fetch);
+    vi.spyOn(HttpClient.prototype, "fetch").mockImplementation(network.fetch);
     Object.assign(network.store, { clock: { ...network.leaseClock("wall"), spreadMs: 1000 } });
     await network.registerCluster("web", 61_000);
     await acquire(alpha, "alpha");

@@ -59,18 +59,21 @@ async function requestOf(call: Partial<FramesCall>, key = KEY, keyName = "shop")
   const body = framesCall({ from: "alpha", had: 0, frames: [], ...call });
   const url = "https://function.example/frames";
   let caught: Request | undefined;
-  const original = globalThis.fetch;
-  globalThis.fetch = (input, init) => {
-    caught = new Request(input as string, init);
+  const fetch = (to: string, init: RequestInit): Promise<Response> => {
+    caught = new Request(to, init);
     return Promise.reject(new Error("caught"));
   };
-  try {
-    const id = crypto.randomUUID();
-    const made = { url, key, keyName, purpose: FRAMES_PURPOSE, id, dateMs: wallMs, body };
-    await attemptCall(made, new AbortController().signal);
-  } finally {
-    globalThis.fetch = original;
-  }
+  const made = {
+    url,
+    key,
+    keyName,
+    purpose: FRAMES_PURPOSE,
+    id: crypto.randomUUID(),
+    dateMs: wallMs,
+    body,
+    fetch,
+  };
+  await attemptCall(made, new AbortController().signal);
   if (caught === undefined) throw new Error("nothing was sent");
   return caught;
 }

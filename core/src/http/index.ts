@@ -1,4 +1,4 @@
-/** Signed calls over HTTP, for nodes that call and functions that answer. Uses nothing of Node.js. @packageDocumentation */
+/** Signed calls over HTTP, for nodes that call and functions that answer. Runs on Node.js and on Workers. @packageDocumentation */
 export { MAX_BODY_BYTES, MIN_KEY_CHARACTERS, readBody } from "./call-format.js";
 export { pause } from "../ports/index.js";
 export {
@@ -16,6 +16,7 @@ export {
 export { asLambda, type LambdaAnswer, type LambdaEvent } from "./lambda-events.js";
 export {
   attemptCall,
+  httpFetch,
   repeatCall,
   type Attempt,
   type Call,

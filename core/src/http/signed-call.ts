@@ -1,6 +1,7 @@
 // Makes a signed call to a function. Repeats it with the same id until it is answered or the caller gives up; the function carries it out once. Only an
 // answer that is signed for this id counts, so that a captive portal or a replay cannot confirm a fence.
-import { timeLimit, type Clock, pause } from "../ports/index.js";
+import { sharedFetch } from "#http-client";
+import { errorText, timeLimit, type Clock, pause } from "../ports/index.js";
 import {
   DATE_HEADER,
   FIRST_PAUSE_MS,
@@ -79,6 +80,15 @@ function reasonOf(attempt: Attempt): string {
 /** The part of the global `fetch` that is used. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
+/**
+ * Use it in place of the global `fetch`, which goes on using a connection after a timeout. It follows no redirect. On Node.js it reads the whole
+ * answer, and rejects if that is longer than `maxBytes`, by default 16 MiB; with the header `connection: close`, the call has a new connection. On
+ * Workers it is the platform's `fetch`.
+ */
+export function httpFetch(url: string | URL, init?: RequestInit, maxBytes?: number): Promise<Response> {
+  return sharedFetch(url, init, maxBytes);
+}
+
 export interface Call {
   readonly url: string;
   /** At least 32 characters, the same as the function's key named `keyName`. */
@@ -91,7 +101,7 @@ export interface Call {
   /** Milliseconds since 1970 on the function's clock, as far as it is known. */
   readonly dateMs: number;
   readonly body: string;
-  /** Sends the request. Default: the global `fetch`. */
+  /** Sends the request. Default: `httpFetch`. */
   readonly fetch?: Fetch;
   /** Maximum size of the answer. Default 65536. */
   readonly maxBodyBytes?: number;
@@ -131,7 +141,7 @@ export async function attemptCall(call: Call, signal: AbortSignal): Promise<Atte
       [DATE_HEADER]: date,
       [SIGNATURE_HEADER]: signature,
     };
-    const ask = call.fetch ?? fetch;
+    const ask: Fetch = call.fetch ?? ((to, init) => httpFetch(to, init, call.maxBodyBytes ?? MAX_BODY_BYTES));
     return await judged(call, await ask(url, { method: "POST", headers, body, signal, redirect: "manual" }));
   } catch (cause) {
     return { kind: "failed", again: true, reason: `no answer: ${causeOf(cause)}` };
@@ -165,12 +175,12 @@ function hint(status: number): string {
   return status === 401 ? ": has it the same key as this node?" : "";
 }
 
-/** `fetch` only reports "fetch failed", with the real reason as the cause. */
+/** The `fetch` of a caller may report only "fetch failed", with the real reason as the cause. */
 function causeOf(cause: unknown): string {
   const inner = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
   if (!(inner instanceof Error)) return String(inner);
   const isUnknownSigner = "code" in inner && UNKNOWN_SIGNER.has(inner.code);
-  if (!isUnknownSigner) return inner.message || inner.name;
+  if (!isUnknownSigner) return errorText(inner) || inner.name;
   // After a semicolon, Node.js advises an option of its own.
   return `${inner.message.split(";")[0]}; \`ca\` names an authority of one's own`;
 }

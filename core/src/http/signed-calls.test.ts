@@ -1,4 +1,5 @@
 // Both ends of a signed call without a network. The requests in between are recorded, replayed and forged.
+import { HttpClient } from "../host/http-client.js";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Clock } from "../ports/index.js";
 import { attemptCall, type Call, repeatCall } from "./signed-call.js";
@@ -36,7 +37,7 @@ function connect(init: Partial<SignedHandlerInit> = {}): Line {
     },
     ...init,
   });
-  vi.stubGlobal("fetch", async (url: string, request: RequestInit) => {
+  vi.spyOn(HttpClient.prototype, "fetch").mockImplementation(async (url, request = {}) => {
     request.signal?.throwIfAborted();
     const sent = new Request(url, request);
     line.requests.push(sent.clone());
@@ -44,7 +45,7 @@ function connect(init: Partial<SignedHandlerInit> = {}): Line {
   });
   return line;
 }
-afterEach(() => void vi.unstubAllGlobals());
+afterEach(() => void vi.restoreAllMocks());
 
 function call(change: Partial<Call> = {}): Call {
   return {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import { connect } from "node:tls";
-import { fetchTrusting, listen, postOver, readAuthority } from "@systole/sdk/functions/node";
+import { fetchTrusting, HttpClient, listen, readAuthority } from "@systole/sdk/functions/node";
 import type { Http } from "../kit/machine.js";
 import { PATIENT } from "./patient-connections.js";
 
@@ -14,8 +14,10 @@ export const LINUX_HTTP: Http = {
   readAuthority,
   fingerprintAt,
   addressOf: async (host) => (await lookup(host)).address,
-  // Without keepAlive the connection ends with the answer.
-  post: (url, request, maxBytes) => postOver(new (protocolOf(url).Agent)(PATIENT), url, request, maxBytes),
+  post: (url, request, maxBytes) => {
+    const client = new HttpClient(PATIENT);
+    return client.fetch(url, { method: "POST", ...request }, maxBytes).finally(() => client.close());
+  },
   statusAt: (url, hostname, userAgent, signal) =>
     new Promise((resolve, reject) => {
       const headers = { host: url.host, "user-agent": userAgent };

@@ -1,6 +1,7 @@
 // Fences nodes through a power switch with an HTTP interface. It must report success only when the node is really off, because another node then
 // starts the services.
 import type { FenceAction, FenceDevice, FenceResult } from "@systole/sdk";
+import { httpFetch } from "@systole/sdk/http";
 
 export interface TemplateNameConfig {
   /** Address of the switch. It answers `POST URL/NODE/ACTION` when the action is complete, and `GET URL/NODE` with `on` or `off`. */
@@ -39,7 +40,7 @@ export class TemplateNameFenceDevice implements FenceDevice {
   }
 
   private async ask(method: "GET" | "POST", path: string, signal: AbortSignal): Promise<string> {
-    const answer = await fetch(`${this.config.url}/${path}`, { method, signal });
+    const answer = await httpFetch(`${this.config.url}/${path}`, { method, signal });
     const text = await answer.text();
     if (!answer.ok) throw new Error(`the switch answers ${answer.status}`);
     return text;

@@ -1,5 +1,6 @@
 // Asks a witness over HTTP whether this part of the cluster may run its groups. Every error must become `unreachable`, never `granted` or `denied`.
-import type { Quorum, QuorumAnswer, QuorumQuestion } from "@systole/sdk";
+import { errorText, type Quorum, type QuorumAnswer, type QuorumQuestion } from "@systole/sdk";
+import { httpFetch } from "@systole/sdk/http";
 
 export class TemplateNameQuorum implements Quorum {
   constructor(private readonly url: string) {}
@@ -7,13 +8,12 @@ export class TemplateNameQuorum implements Quorum {
   /** The witness answers `PUT URL/NODE` with the name of the node to which it has granted quorum. */
   async ask({ self }: QuorumQuestion, signal: AbortSignal): Promise<QuorumAnswer> {
     try {
-      const answer = await fetch(`${this.url}/${encodeURIComponent(self)}`, { method: "PUT", signal });
+      const answer = await httpFetch(`${this.url}/${encodeURIComponent(self)}`, { method: "PUT", signal });
       const holder = (await answer.text()).trim();
       if (!answer.ok || holder === "") return unreachable(`the witness answers ${answer.status}`);
       return holder === self ? { kind: "granted" } : { kind: "denied", holder };
     } catch (error) {
-      // The message of the error is only `fetch failed`. Its cause names host and reason.
-      return unreachable(String(error instanceof Error ? (error.cause ?? error) : error));
+      return unreachable(errorText(error));
     }
   }
 }

@@ -1,7 +1,8 @@
 // Calls the API of EC2 with the official client, which repeats a call after a temporary error, and switches instances on and off.
 import { EC2, type EC2ClientConfig, type Instance } from "@aws-sdk/client-ec2";
-import { CloudError, type CloudFailure, errorText } from "@systole/sdk";
+import { CloudError, type CloudFailure, errnoOf, errorText, timeLimit } from "@systole/sdk";
 import type { Power, PowerSwitch } from "@systole/sdk/cloud";
+import { httpFetch } from "@systole/sdk/http";
 import * as v from "valibot";
 
 export const API_SETTINGS = {
@@ -27,7 +28,7 @@ type Method = keyof EC2 &
 type Input<Name extends Method> = Parameters<EC2[Name]>[0];
 type Output<Name extends Method> = NonNullable<Parameters<Parameters<EC2[Name]>[2]>[1]>;
 
-const TIME_LIMITS = { connectionTimeout: 3000, requestTimeout: 10_000, throwOnRequestTimeout: true } as const;
+const ATTEMPT_MS = 10_000;
 /** Errors of EC2 and of the network after which nothing was changed, and which pass. */
 const NOT_NOW =
   /^(?:RequestLimitExceeded|Throttling\w*|(?:Service)?Unavailable|IncorrectInstanceState|RequestExpired|ExpiredToken|ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(?:NET|HOST)UNREACH)$/;
@@ -58,7 +59,7 @@ export class Ec2Api implements PowerSwitch {
     this.#client = new EC2({
       ...config,
       ...(endpoint && { endpoint }),
-      requestHandler: TIME_LIMITS,
+      requestHandler: { handle: send },
       defaultsMode: "legacy",
     });
   }
@@ -159,6 +160,33 @@ export class Ec2Api implements PowerSwitch {
   }
 }
 
+/** A request as the official client has signed it. Those to EC2 have no query. */
+interface SignedRequest {
+  readonly protocol: string;
+  readonly hostname: string;
+  readonly port?: number;
+  readonly path: string;
+  readonly method: string;
+  readonly headers: Record<string, string>;
+  readonly body: string;
+}
+
+/** After a timeout, the official client would try its other idle connections, which a gateway has probably dropped too. */
+async function send(
+  { protocol, hostname, port, path, method, headers, body }: SignedRequest,
+  { abortSignal }: { readonly abortSignal: AbortSignal },
+): Promise<{ readonly response: object }> {
+  const url = `${protocol}//${hostname}${port === undefined ? "" : `:${port}`}${path}`;
+  const answer = await httpFetch(url, { method, headers, body, signal: timeLimit(ATTEMPT_MS, abortSignal) });
+  return {
+    response: {
+      statusCode: answer.status,
+      headers: Object.fromEntries(answer.headers),
+      body: await answer.bytes(),
+    },
+  };
+}
+
 function forcedStop(id: string): Input<"stopInstances"> {
   return { InstanceIds: [id], Force: true, SkipOsShutdown: true };
 }
@@ -170,11 +198,8 @@ function powerOf(state: string | undefined): Power {
 
 function explained(error: unknown, method: Method): Ec2Error {
   const action = method.replace(/^./, (first) => first.toUpperCase());
-  const {
-    name = "",
-    code = name,
-    $metadata,
-  } = error as { name?: string; code?: string; $metadata?: { httpStatusCode?: number } };
+  const { name = "", $metadata } = error as { name?: string; $metadata?: { httpStatusCode?: number } };
+  const code = errnoOf(error) ?? name;
   if (code === "UnauthorizedOperation")
     return new Ec2Error(
       "refused",

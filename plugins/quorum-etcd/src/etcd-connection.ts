@@ -1,9 +1,7 @@
 // Opens connections to etcd with the configured certificates, user and password. The size of answers is limited.
-import { Agent } from "node:http";
-import { Agent as SecureAgent } from "node:https";
 import { createSecureContext } from "node:tls";
 import { readSecret, SystoleError, type SecretPlaces, errorText } from "@systole/sdk";
-import { postOver } from "@systole/sdk/functions/node";
+import { HttpClient, type HttpClientOptions } from "@systole/sdk/functions/node";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
 import { EtcdGateway } from "@systole/witness/etcd-gateway";
 import { type EtcdConfig, MAX_ANSWER_BYTES, MAX_CONNECTIONS, MIN_SECRET_CHARACTERS } from "./etcd-config.js";
@@ -15,21 +13,18 @@ export async function connectToEtcd(
   from = LOCAL_SECRETS,
 ): Promise<EtcdConnection> {
   const secret = onlyVoter && (await recordSecret(onlyVoter.secret.file));
-  const agentOptions = { keepAlive: true, maxSockets: MAX_CONNECTIONS, maxFreeSockets: MAX_CONNECTIONS };
-  const plain = new Agent(agentOptions);
-  const secure = new SecureAgent({ ...agentOptions, ...(await certificates(tls)) });
+  const client = new HttpClient({ maxSockets: MAX_CONNECTIONS, ...(await certificates(tls)) });
   const gateway = new EtcdGateway({
     endpoints,
     ...(user !== undefined &&
       password !== undefined && { user: { name: user, password: await readSecret(password, from) } }),
-    fetch: (url, init) =>
-      postOver(url.startsWith("https:") ? secure : plain, new URL(url), init, MAX_ANSWER_BYTES),
+    fetch: (url, init) => client.fetch(url, init, MAX_ANSWER_BYTES),
   });
-  const close = (): void => {
-    plain.destroy();
-    secure.destroy();
+  return {
+    ask: (path, body, signal) => gateway.ask(path, body, signal),
+    secret,
+    close: () => client.close(),
   };
-  return { ask: (path, body, signal) => gateway.ask(path, body, signal), secret, close };
 }
 
 async function recordSecret(file: string): Promise<Uint8Array> {
@@ -41,7 +36,7 @@ async function recordSecret(file: string): Promise<Uint8Array> {
   );
 }
 
-async function certificates(tls: EtcdConfig["tls"] = {}): Promise<Parameters<typeof createSecureContext>[0]> {
+async function certificates(tls: EtcdConfig["tls"] = {}): Promise<HttpClientOptions> {
   const { ca, cert, key } = tls;
   const read = async (path: string): Promise<string> => (await readFileOf(path)).text;
   const context = {

@@ -1,4 +1,5 @@
 // Tests what the quorum adds for a bucket.
+import { HttpClient } from "@systole/sdk/functions/node";
 import { RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { FakeBucket } from "@systole/witness/testing";
 import * as v from "valibot";
@@ -16,8 +17,10 @@ function quorumOf(clock: VirtualClock, key: string): WitnessQuorum {
 
 it("frees a lease that a question has left behind, long before the next regular greeting", async () => {
   const [server, clock, { signal }] = [new FakeBucket(), new VirtualClock(), new AbortController()];
-  vi.stubGlobal("fetch", server.fetch);
-  onTestFinished(() => void vi.unstubAllGlobals());
+  vi.spyOn(HttpClient.prototype, "fetch").mockImplementation((url, init = {}) =>
+    server.fetch(String(url), init),
+  );
+  onTestFinished(() => void vi.restoreAllMocks());
   const quorum = quorumOf(clock, "ID:SECRET");
   const nextGreeting = async (): Promise<unknown> => {
     const waitMs = (clock.nextAlarmMs ?? 0) - clock.nowMs();

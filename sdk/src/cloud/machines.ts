@@ -1,4 +1,5 @@
 // Which machine at the provider each node is.
+import { httpFetch } from "@systole/core/http";
 import {
   type Attributes,
   type Clock,
@@ -141,7 +142,7 @@ export async function metadataAt(
       "unavailable",
       `the metadata service at ${new URL(url).host} ${why}; is this a machine of that cloud?`,
     );
-  const response = await fetch(url, { ...init, signal: timeLimit(METADATA_MS, signal) }).catch(
+  const response = await httpFetch(url, { ...init, signal: timeLimit(METADATA_MS, signal) }).catch(
     (error: unknown) => {
       throw unavailable(`does not answer (${errorText(error)})`);
     },

@@ -1,5 +1,14 @@
 // Calls the REST API of a cloud provider, and repeats a call after a temporary error. So every call must be safe to repeat.
-import { type Clock, CloudError, type CloudFailure, errorText, pause, timeLimit } from "@systole/core/ports";
+import { httpFetch } from "@systole/core/http";
+import {
+  type Clock,
+  CloudError,
+  type CloudFailure,
+  errnoOf,
+  errorText,
+  pause,
+  timeLimit,
+} from "@systole/core/ports";
 
 const MAX_TRIES = 6;
 const ATTEMPT_MS = 10_000;
@@ -9,7 +18,7 @@ const RETRY_MS = 500;
 const MAX_WAIT_MS = 30_000;
 /** HTTP statuses with which a provider turns a call away for now: a conflict, a locked resource, too many requests, maintenance. */
 const NOT_NOW: ReadonlySet<number> = new Set([409, 423, 429, 503]);
-const NOT_CONNECTED = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(?:NET|HOST)UNREACH|UND_ERR_CONNECT_TIMEOUT)$/;
+const NOT_CONNECTED = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(?:NET|HOST)UNREACH)$/;
 
 export interface RestInit {
   readonly base: string;
@@ -49,7 +58,7 @@ export class Rest {
       ...(body !== undefined && { "content-type": "application/json" }),
     };
     try {
-      const response = await fetch(`${base.replace(/\/$/, "")}${path}`, {
+      const response = await httpFetch(`${base.replace(/\/$/, "")}${path}`, {
         method,
         headers,
         signal: timeLimit(ATTEMPT_MS, signal),
@@ -68,8 +77,7 @@ export class Rest {
       const reason = `HTTP ${status}: ${refusal(answer) ?? "no reason given"}`;
       return { ok: false, failure, reason, ...(Number.isFinite(seconds) && { waitMs: seconds * 1000 }) };
     } catch (error) {
-      const cause = (error as { cause?: { code?: string } } | undefined)?.cause;
-      const failure = NOT_CONNECTED.test(cause?.code ?? "") ? "unavailable" : "unknown";
+      const failure = NOT_CONNECTED.test(errnoOf(error) ?? "") ? "unavailable" : "unknown";
       return { ok: false, failure, reason: `no answer (${errorText(error)})` };
     }
   }

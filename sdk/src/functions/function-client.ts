@@ -14,7 +14,7 @@ export interface FunctionClientInit {
   readonly attemptTimeoutMs: number;
   readonly places: SecretPlaces;
   readonly clock: Clock;
-  /** Sends the requests. Default: the global `fetch`. */
+  /** Sends the requests. Default: `httpFetch`. */
   readonly fetch?: Fetch;
   /** Called before each further attempt of a call, with the number of attempts so far and the reason. */
   readonly onRepeat: (call: WithoutTime, attempts: number, reason: string) => void;

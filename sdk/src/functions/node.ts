@@ -1,17 +1,14 @@
 /** Runs a function or another request handler as an HTTP server on Node.js, and calls servers with a private CA. @packageDocumentation */
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import {
-  createServer,
-  request as httpRequest,
-  type IncomingMessage,
-  type Agent as PlainAgent,
-  type ServerResponse,
-} from "node:http";
-import { Agent, createServer as createTlsServer, request as httpsRequest } from "node:https";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { type Fetch, MAX_BODY_BYTES } from "@systole/core/http";
+import { type Fetch, httpFetch, MAX_BODY_BYTES } from "@systole/core/http";
+import { HttpClient } from "@systole/core/http-client";
 import { SystoleError, errorText } from "@systole/core/ports";
+
+export { HttpClient, type HttpClientOptions, postOver } from "@systole/core/http-client";
 
 export interface ListenOptions {
   /** 0: any free port. */
@@ -135,53 +132,15 @@ export async function readAuthority(path: string): Promise<string> {
 
 /**
  * Returns a `fetch` that trusts only servers whose certificate is signed by the CA in this file. The file is read at the first call, and again at the
- * next call if that failed. Without a file, returns the global `fetch`.
+ * next call if that failed. Without a file, it trusts the authorities that Node.js trusts. Otherwise it is like `httpFetch`.
  */
 export function fetchTrusting(ca: string | undefined, maxBodyBytes: number = MAX_BODY_BYTES): Fetch {
-  if (ca === undefined) return (url, init) => fetch(url, init);
-  let agent: Agent | undefined;
+  if (ca === undefined) return (url, init) => httpFetch(url, init, maxBodyBytes);
+  let client: HttpClient | undefined;
   return async (url, init) => {
-    agent ??= new Agent({ ca: await readAuthority(ca), keepAlive: true });
-    return postOver(agent, new URL(url), init, maxBodyBytes);
+    // Without TLS, nothing would prove who answers.
+    if (new URL(url).protocol !== "https:") throw new Error(`${ca} needs a URL that begins with https://`);
+    client ??= new HttpClient({ ca: await readAuthority(ca) });
+    return client.fetch(url, { method: "POST", ...init }, maxBodyBytes);
   };
-}
-
-/** Sends a text, by default with POST, over the connections of `agent`, which must fit the protocol of the URL. Rejects when the answer is longer than `maxBytes`. */
-export function postOver(
-  agent: PlainAgent,
-  url: URL,
-  { method = "POST", headers, body, signal }: RequestInit,
-  maxBytes: number,
-): Promise<Response> {
-  const text = typeof body === "string" ? body : "";
-  const options = {
-    agent,
-    method,
-    headers: { ...Object.fromEntries(new Headers(headers)), "content-length": Buffer.byteLength(text) },
-    ...(signal && { signal }),
-  };
-  return new Promise((resolve, reject) => {
-    const onAnswer = (answer: IncomingMessage): void =>
-      void responseOf(answer, maxBytes).then(resolve, reject);
-    const request =
-      url.protocol === "https:" ? httpsRequest(url, options, onAnswer) : httpRequest(url, options, onAnswer);
-    request.on("error", reject);
-    request.end(text);
-  });
-}
-
-async function responseOf(answer: IncomingMessage, maxBytes: number): Promise<Response> {
-  const parts: Buffer[] = [];
-  let bytes = 0;
-  for await (const part of answer as AsyncIterable<Buffer>) {
-    bytes += part.length;
-    if (bytes > maxBytes) throw new Error(`the answer is longer than ${maxBytes} bytes`);
-    parts.push(part);
-  }
-  const headers = Object.entries(answer.headers).flatMap(([name, value]): [string, string][] =>
-    typeof value === "string" ? [[name, value]] : [],
-  );
-  // With a status such as 204 not even an empty text is permitted.
-  const text = bytes === 0 ? null : Buffer.concat(parts).toString("utf8");
-  return new Response(text, { status: answer.statusCode ?? 500, headers });
 }

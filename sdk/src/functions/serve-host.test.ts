@@ -1,4 +1,5 @@
 // `serve` on different platforms, with keys and configurations from the environment.
+import { HttpClient } from "@systole/core/http-client";
 import { AgentCatalogue, FenceDevice, Processes, ResourceAgent } from "@systole/core/ports";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { definePlugin } from "../define-plugin.js";
@@ -115,7 +116,7 @@ describe("serve", () => {
 
   it("answers events of AWS Lambda", async () => {
     const served = serve(lamp, { keyOf: () => KEY });
-    vi.stubGlobal("fetch", async (url: string, init: RequestInit) => {
+    vi.spyOn(HttpClient.prototype, "fetch").mockImplementation(async (url, init = {}) => {
       const request = new Request(url, init);
       const answer = await served.handler({
         rawPath: "/",

@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { type Fetch, httpFetch } from "@systole/sdk/http";
 import { RealClock } from "@systole/sdk/testkit";
 import { clusterKey, keysFrom, LeasesInMemory, witness, type LeaseStore } from "@systole/witness";
 import { WitnessClient, type Asked } from "@systole/witness/client";
@@ -33,10 +34,9 @@ interface WitnessRun {
 
 /** The last request to each address, and the status of its answer. Several witnesses are tested at the same time. */
 const lastSent = new Map<string, { readonly init: RequestInit; readonly status: number }>();
-const realFetch = globalThis.fetch;
-globalThis.fetch = async (to, init = {}) => {
-  const response = await realFetch(to, init);
-  lastSent.set(String(to), { init, status: response.status });
+const noting: Fetch = async (to, init) => {
+  const response = await httpFetch(to, init);
+  lastSent.set(to, { init, status: response.status });
   return response;
 };
 
@@ -58,7 +58,13 @@ async function runWitness(url: string, ask: Asks): Promise<WitnessRun> {
   const transcript: string[] = [];
   const say = (line: string): number => transcript.push(line);
   const node = async (cluster = "web", offMs = 0, keyOf = cluster): Promise<WitnessClient> =>
-    new WitnessClient({ url, cluster, key: await clusterKey(SECRET, keyOf), clock: new OffClock(offMs) });
+    new WitnessClient({
+      url,
+      cluster,
+      key: await clusterKey(SECRET, keyOf),
+      clock: new OffClock(offMs),
+      fetch: noting,
+    });
   const [alpha, bravo] = [await node("web", HOUR_MS), await node("web", -HOUR_MS)];
   const acquire = async (client: WitnessClient, holder: string): Promise<string> =>
     told(await client.acquire(holder, LONGEST_MS, live()));
@@ -161,7 +167,7 @@ async function untilGranted(client: WitnessClient, holder: string): Promise<numb
 /** Repeats a recorded question, unchanged and with changes. */
 async function badQuestions(url: string, ask: Asks): Promise<readonly string[]> {
   const key = await clusterKey(SECRET, "web");
-  const spy = new WitnessClient({ url, cluster: "web", key, clock: new RealClock() });
+  const spy = new WitnessClient({ url, cluster: "web", key, clock: new RealClock(), fetch: noting });
   await spy.hello("spy", live());
   const { init, status } = lastSent.get(url) ?? { init: {}, status: 0 };
   const headers = init.headers as Record<string, string>;
@@ -291,25 +297,20 @@ describe("a witness behind an AWS IoT rule", () => {
       cluster: "web",
       key,
       clock: new RealClock(),
+      async fetch(to, { headers, body }) {
+        const message = { path: new URL(to).pathname, headers, body };
+        const answer = (await host.invoke(message)) as {
+          statusCode: number;
+          headers: Record<string, string>;
+          body: string;
+        };
+        return new Response(answer.body, { status: answer.statusCode, headers: answer.headers });
+      },
     });
-    const before = globalThis.fetch;
-    globalThis.fetch = async (to, { headers, body } = {}) => {
-      const message = { path: new URL(String(to)).pathname, headers, body };
-      const answer = (await host.invoke(message)) as {
-        statusCode: number;
-        headers: Record<string, string>;
-        body: string;
-      };
-      return new Response(answer.body, { status: answer.statusCode, headers: answer.headers });
-    };
-    try {
-      expect(await node.hello("alpha", AbortSignal.timeout(10_000))).toMatchObject({
-        kind: "answered",
-        answer: { result: "known", longestTtlMs: LONGEST_MS },
-      });
-    } finally {
-      globalThis.fetch = before;
-    }
+    expect(await node.hello("alpha", AbortSignal.timeout(10_000))).toMatchObject({
+      kind: "answered",
+      answer: { result: "known", longestTtlMs: LONGEST_MS },
+    });
     await expect(host.invoke({ Records: [] })).rejects.toThrow("neither an HTTP request nor a question");
   });
 });

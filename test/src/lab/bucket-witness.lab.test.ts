@@ -21,14 +21,15 @@ const CA = "/etc/ha.d/given-ca.pem";
 /** Four candidates, whose requests and answers are delayed or lost. Prints the epochs of their runs, and the most that ran at once. */
 const CANDIDATES = `
 import { setTimeout as pause } from "node:timers/promises";
+import { HttpClient } from "${new URL("../../../sdk/dist/functions/node.js", import.meta.url).href}";
 import { lead } from "${new URL("../../../witness/dist/index.js", import.meta.url).href}";
 let state = ${SEED};
 const random = () => (state = (state * 48271) % 2147483647) / 2147483647;
-const direct = fetch;
+const direct = HttpClient.prototype.fetch;
 const delay = () => pause(random() < 0.05 ? random() * 3000 : 0);
-globalThis.fetch = async (url, init) => {
+HttpClient.prototype.fetch = async function (url, init) {
   await delay();
-  const answer = await direct(url, { ...init, signal: null });
+  const answer = await direct.call(this, url, { ...init, signal: null });
   await delay();
   if (random() < 0.05) throw new Error("lost");
   return answer;

@@ -1,4 +1,5 @@
 // How often two machines call a node in a function, and how often it writes its state: the figures in docs/function-node.md.
+import { HttpClient } from "@systole/sdk/functions/node";
 import { readFileSync } from "node:fs";
 import authClassic from "@systole/auth-classic";
 import { createCluster, OPERATION_TIMEOUT_MS, type ClusterModel } from "@systole/core";
@@ -17,7 +18,7 @@ const KEY = "k".repeat(32);
 const FRAMES_KEY = { sign: 1, keys: [{ index: 1, method: "sha1", key: "shared" }] };
 const NODES = ["alpha", "bravo", "cloud"];
 
-afterEach(() => void vi.unstubAllGlobals());
+afterEach(() => void vi.restoreAllMocks());
 
 function modelOf(self: string): ClusterModel {
   const deadMs = 12 * KEEPALIVE_MS;
@@ -83,7 +84,7 @@ it("calls and writes are as frequent as docs/function-node.md says", async () =>
   });
   // Calls that arrive at the same moment would share a write, and on this clock the machines fall into step.
   const inTurn = new Mutex();
-  vi.stubGlobal("fetch", (url: string, init: RequestInit) => {
+  vi.spyOn(HttpClient.prototype, "fetch").mockImplementation((url, init = {}) => {
     counted.calls += 1;
     return whole(inTurn.run(() => cloud.fetch(new Request(url, init))));
   });

@@ -34,17 +34,21 @@ async function askWitness(
   const store = new LeasesInMemory(wallClock);
   if (stored !== "") await store.write("c", stored, undefined);
   const serve = witness({ store, keyOf: (name) => (name === "c" ? KEY : undefined) });
-  const fetchBefore = globalThis.fetch;
-  globalThis.fetch = ((url: string, init: RequestInit) => serve(new Request(url, init))) as typeof fetch;
-  try {
-    const id = "00000000-0000-4000-8000-000000000000";
-    const call = { url: URL_HERE, key: KEY, keyName: "c", purpose: PURPOSE, id, dateMs: Date.now(), body };
-    const attempt = await attemptCall(call, timeLimit(5000));
-    const after = (await store.read("c"))?.text ?? "";
-    return { kind: attempt.kind, body: "body" in attempt ? attempt.body : "", after };
-  } finally {
-    globalThis.fetch = fetchBefore;
-  }
+  const fetch = (url: string, init: RequestInit): Promise<Response> => serve(new Request(url, init));
+  const id = "00000000-0000-4000-8000-000000000000";
+  const call = {
+    url: URL_HERE,
+    key: KEY,
+    keyName: "c",
+    purpose: PURPOSE,
+    id,
+    dateMs: Date.now(),
+    body,
+    fetch,
+  };
+  const attempt = await attemptCall(call, timeLimit(5000));
+  const after = (await store.read("c"))?.text ?? "";
+  return { kind: attempt.kind, body: "body" in attempt ? attempt.body : "", after };
 }
 
 export const doors = [

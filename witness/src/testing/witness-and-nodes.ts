@@ -43,8 +43,8 @@ export class WitnessNetwork {
     return { name, nowMs: () => this.clock.nowMs(), spreadMs: 0 };
   }
 
-  /** Replaces the global `fetch`. */
-  readonly fetch = async (url: string, init: RequestInit): Promise<Response> => {
+  /** Takes the place of the HTTP client. */
+  readonly fetch = async (url: string | globalThis.URL, init: RequestInit = {}): Promise<Response> => {
     init.signal?.throwIfAborted();
     const request = new Request(url, init);
     this.requests.push(request.clone());

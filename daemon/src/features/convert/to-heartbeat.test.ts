@@ -55,7 +55,9 @@ it("keeps fencing by watchdog in both directions, and says that heartbeat does n
 
 it("leaves arguments in systole.yaml that haresources would split or drop", () => {
   const note = { agent: "heartbeat:note", arguments: ["2001:db8::1", "", "last"] };
-  const { err } = convertBack(`${SEED_SYSTOLE_YAML}resources: { note: ${JSON.stringify(note)} }\n`);
+  const { err } = convertBack(
+    `${SEED_SYSTOLE_YAML.replace("nginx]", "note]")}resources: { note: ${JSON.stringify(note)} }\n`,
+  );
   expect(err).toContain('cannot express the arguments of "note"');
   expect(readFileSync(join(out, "haresources"), "utf8")).toMatch(/ note\n$/);
   expect(parse(readFileSync(join(out, "systole.yaml"), "utf8"))).toEqual({ resources: { note } });

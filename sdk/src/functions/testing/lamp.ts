@@ -1,4 +1,5 @@
 // Runs an example plugin with `serve` and calls it without a network, for the tests of functions.
+import { HttpClient } from "@systole/core/http-client";
 import { attemptCall, type Call } from "@systole/core/http";
 import { Logger, Notifier, ResourceAgent, type Plugin } from "@systole/core/ports";
 import { vi } from "vitest";
@@ -32,7 +33,7 @@ export function setUp(): void {
 
 export function tearDown(): void {
   vi.restoreAllMocks();
-  vi.unstubAllGlobals();
+  vi.restoreAllMocks();
   vi.unstubAllEnvs();
 }
 
@@ -80,7 +81,7 @@ export function serveFunction(
   env: object = KEYS,
 ): ServedFunction {
   const served = serve(plugin, options);
-  vi.stubGlobal("fetch", (url: string, init: RequestInit) =>
+  vi.spyOn(HttpClient.prototype, "fetch").mockImplementation((url, init = {}) =>
     served.fetch(new Request(url, init), { ...env }),
   );
   return served;

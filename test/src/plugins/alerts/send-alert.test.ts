@@ -251,7 +251,7 @@ describe("a webhook", () => {
 
   it("of Mattermost gets a code block that an agent's output cannot end", async () => {
     const { text } = JSON.parse((await post({ format: "mattermost" }, undefined, MARKUP)).body);
-    expect(lexer(text)).toMatchObject([{ type: "code", text: expect.stringContaining("@all") }]);
+    expect([...lexer(text)]).toMatchObject([{ type: "code", text: expect.stringContaining("@all") }]);
   });
 
   it("of ntfy gets no header from an agent's output", async () => {
