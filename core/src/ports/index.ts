@@ -8,6 +8,7 @@ export * from "./cluster-values.js";
 export * from "./companion.js";
 export * from "./concurrency.js";
 export * from "./durations.js";
+export * from "./command-lines.js";
 export * from "./errors.js";
 export * from "./events.js";
 export * from "./fencing.js";

@@ -17,7 +17,7 @@ export interface Finding {
   readonly advice: string;
 }
 
-/** The texts of a finding. `{node}` stands for a field. A part in square brackets is left out if a field in it is undefined or empty. */
+/** The texts of a finding. `{node}` stands for a field. A part in square brackets is left out if a field in it is undefined or empty. In a command between backticks, fields are quoted for a shell. */
 export interface ProblemDeclaration extends Pick<Finding, "text" | "matters" | "advice"> {
   /** Default `degraded`. */
   readonly level?: Finding["level"];
@@ -26,7 +26,7 @@ export interface ProblemDeclaration extends Pick<Finding, "text" | "matters" | "
 /** A value for each name in braces. `advice` and `level` replace those of the declaration. */
 export type ProblemFields<Declared extends ProblemDeclaration> = Record<
   Placeholders<Declared["text" | "advice"]>,
-  string | number | undefined
+  string | number | undefined | readonly string[]
 > & { readonly advice?: string | undefined; readonly level?: Finding["level"] };
 
 /** Takes declarations by the name of their problem, and returns a function that makes findings. A misspelt name or field does not compile. */

@@ -1,4 +1,5 @@
 // Text for terminals: colours, wrapped sentences, tables and times. Tests replace the terminal and read its output.
+import { splitAtCommands } from "@systole/core/command-lines";
 import { type Output, paint, sanitize, type Style, type Terminal } from "@systole/core/text";
 
 export * from "@systole/core/text";
@@ -33,12 +34,12 @@ export function processTerminal(): Terminal {
 /** Columns at which `wrappedText` wraps. */
 export const WIDTH = 80;
 
-/** Wraps at blanks. The first line begins with `first`, the others with `indent`. A word wider than the line gets a line of its own. */
+/** Wraps at blanks outside of commands. The first line begins with `first`, the others with `indent`. A word wider than the line gets a line of its own. */
 export function wrapped(text: string, first: string, indent: string, width: number): readonly string[] {
   const lines: string[] = [];
   let begin = first;
   let line = first;
-  for (const word of text.split(" ")) {
+  for (const word of wordsOf(text)) {
     if (line !== begin && columnsOf(line) + 1 + columnsOf(word) > width) {
       lines.push(line);
       begin = indent;
@@ -47,6 +48,16 @@ export function wrapped(text: string, first: string, indent: string, width: numb
     line += line === begin ? word : ` ${word}`;
   }
   return [...lines, line];
+}
+
+/** A command counts as one word, because a line break would end it in a shell. */
+function wordsOf(text: string): readonly string[] {
+  const words: string[] = [];
+  for (const [index, part] of splitAtCommands(text).entries()) {
+    const [first = "", ...others] = index % 2 === 0 ? part.split(" ") : [part];
+    words.push((words.pop() ?? "") + first, ...others);
+  }
+  return words;
 }
 
 /** Wraps each line of `text` and replaces its control characters. Every resulting line begins with `indent` and ends with a newline. */

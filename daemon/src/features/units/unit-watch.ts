@@ -136,7 +136,7 @@ export class UnitWatch implements DaemonTask {
     const alerts: Alert[] = [];
     for (const { unit, group } of expectedStopped(this.context, used)) {
       const running = await this.units.runningOf(unit, signal);
-      const fields = { unit: running[0], units: running.join(" "), node: self, group };
+      const fields = { unit: running[0], units: running, node: self, group };
       if (running.length > 0) alerts.push(newAlert("runs-unmanaged", [group, unit], fields));
     }
     const before = this.strays;
