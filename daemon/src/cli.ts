@@ -14,7 +14,7 @@ import type { ReapOptions } from "./node/host/leftover-addresses.js";
 import { errorText, errnoOf } from "@systole/core/errors";
 import type { RunOptions } from "./node/parts.js";
 
-const EXAMPLE_COLUMNS = 24;
+const EXAMPLE_COLUMNS = 32;
 
 function afterHelp(installation: Installation): string {
   const examples = [
@@ -23,7 +23,7 @@ function afterHelp(installation: Installation): string {
   ];
   const lines = examples
     .flatMap(Object.entries)
-    .map(([line, what]) => `  systole ${line.padEnd(EXAMPLE_COLUMNS)} ${what}\n`);
+    .map(([line, what]) => `  ${`systole ${line}`.padEnd(EXAMPLE_COLUMNS)} ${what}\n`);
   return `
 Examples:
 ${lines.join("")}

@@ -1,5 +1,12 @@
 // Reads passwords and keys of plugins from files and environment variables, and hides them in output.
-import { SystoleError, type Processes, errorText, isSecretName, withoutSecrets } from "@systole/core/ports";
+import {
+  advised,
+  SystoleError,
+  type Processes,
+  errorText,
+  isSecretName,
+  withoutSecrets,
+} from "@systole/core/ports";
 
 /** The secret itself, a file that contains it, or a variable in the daemon's environment. */
 export type SecretSource = string | { readonly file: string } | { readonly env: string };
@@ -73,7 +80,7 @@ async function textOf(path: string, places: SecretPlaces): Promise<string> {
     throw unreadable(`${path} cannot be read: ${errorText(cause)}`);
   });
   if ((mode & READABLE_BY_ALL) !== 0)
-    throw unreadable(`every user of this machine can read ${path}; run: chmod 0600 ${path}`);
+    throw unreadable(`every user of this machine can read ${path}; run ${advised`chmod 0600 ${path}`}`);
   return text.replace(/\r?\n$/, "");
 }
 

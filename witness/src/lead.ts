@@ -2,7 +2,7 @@
 //
 // A process counts its lease from before its question, and the witness from after it. So the lease ends in the process first, whatever delays the
 // question or the answer. The last quarter of it is left for the work to end, and for clocks that run at different rates.
-import { type Clock, errorText, pause, timeLimit } from "@systole/sdk";
+import { advised, type Clock, errorText, pause, timeLimit } from "@systole/sdk";
 import { BucketClient, isBucketUrl } from "./bucket.js";
 import { type Asked, WitnessClient } from "./client.js";
 import { ATTEMPT_TIMEOUT_MS, MAX_TTL_MS } from "./question.js";
@@ -80,7 +80,7 @@ class Candidate {
     if (!/^(https?|s3):\/\//.test(url) || !URL.canParse(url))
       throw new TypeError("witness.url must be a URL such as http://192.0.2.9:8470/ or s3://BUCKET/PATH");
     if (!key && !isBucketUrl(url))
-      throw new TypeError(`witness.key is missing; \`systole witness key ${job}\` prints it`);
+      throw new TypeError(`witness.key is missing; ${advised`systole witness key ${job}`} prints it`);
     if (!Number.isInteger(leaseMs) || leaseMs < MIN_LEASE_MS || leaseMs > MAX_TTL_MS)
       throw new RangeError(
         `leaseMs must be a whole number from ${MIN_LEASE_MS} to ${MAX_TTL_MS}; it is ${leaseMs}`,

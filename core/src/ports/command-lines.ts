@@ -1,6 +1,6 @@
 // Commands that a message advises. They work when they are pasted into a shell, whatever the names in them are.
 
-/** A list stands for several words. */
+/** A list stands for several words, and undefined for none. */
 export type CommandValue = string | number | undefined | readonly string[];
 
 /** A tag for templates that quotes each value for a POSIX shell: ``commandLine`systole clear ${group}` ``. */
@@ -16,7 +16,7 @@ export function commandLine(texts: readonly string[], ...values: readonly Comman
   };
   for (const [at, text] of texts.entries()) {
     text.split(" ").forEach((piece, index) => add(piece, index, false));
-    if (at < values.length) [values[at] ?? ""].flat().forEach((one, index) => add(String(one), index, true));
+    [values[at] ?? []].flat().forEach((one, index) => add(String(one), index, true));
   }
   return withOperandsLast(words).join(" ");
 }

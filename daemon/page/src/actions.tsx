@@ -1,4 +1,5 @@
 // Actions: each button opens a dialog with the plan of the daemon and the command for a terminal. Only the dialog changes the cluster.
+import { commandLine } from "@systole/core/command-lines";
 import type { Action, Preview, StatusDocument, WebAccess } from "@systole/daemon";
 import { createContext, type VNode } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
@@ -16,7 +17,7 @@ export function ActionButton({ action, label }: { action: Action; label: string 
   );
 }
 
-type Description = readonly [title: string, effect: string, command: readonly (string | undefined)[]];
+type Description = readonly [title: string, effect: string, command: string];
 
 /** `movesLast`: the cluster can keep a move in its record. */
 function describe(action: Action, movesLast: boolean): Description {
@@ -27,49 +28,49 @@ function describe(action: Action, movesLast: boolean): Description {
         movesLast
           ? "The group goes to that node now. If the rules would move it back, the node stays preferred until you clear the move."
           : "The group goes to that node now. Failover and failback work as before.",
-        ["move", action.group, action.to],
+        commandLine`systole move ${action.group} ${action.to}`,
       ];
     case "ban":
       return [
         `Ban ${action.group} from ${action.node}`,
         "Until you clear the ban, the group does not run there, even if no other node is left.",
-        ["ban", action.group, action.node],
+        commandLine`systole ban ${action.group} ${action.node}`,
       ];
     case "clear":
       return [
         `Clear moves and bans of ${action.group}`,
         "The configuration alone decides where the group runs.",
-        ["clear", action.group],
+        commandLine`systole clear ${action.group}`,
       ];
     case "restart":
       return [
         `Restart ${action.name}`,
         "The group is not served until it has started again.",
-        ["restart", action.name],
+        commandLine`systole restart ${action.name}`,
       ];
     case "cleanup":
       return [
         `Clear failures of ${action.name}`,
         "Remove the cause first. Every node forgets the failures; a stopped group starts again, and may return to a node where it has failed.",
-        ["cleanup", action.name],
+        commandLine`systole cleanup ${action.name}`,
       ];
     case "maintenance":
       return [
         `${action.on ? "Begin" : "End"} maintenance of ${action.group ?? "the cluster"}`,
         "In maintenance Systole starts and stops nothing, and ignores failures.",
-        ["maintenance", action.on ? "on" : "off", action.group],
+        commandLine`systole maintenance ${action.on ? "on" : "off"} ${action.group}`,
       ];
     case "node-mode":
       return action.mode === "online"
         ? [
             `Let ${action.node} run its groups`,
             "The node takes back the groups that belong on it.",
-            ["node", "online", action.node],
+            commandLine`systole node online ${action.node}`,
           ]
         : [
             `Put ${action.node} in ${action.mode}`,
             "The node hands its groups over to other nodes.",
-            ["node", action.mode, action.node],
+            commandLine`systole node ${action.mode} ${action.node}`,
           ];
   }
 }
@@ -89,7 +90,7 @@ export function ActionDialog({ action, status, isStale, closed }: DialogProps): 
   useEffect(() => dialog.current?.showModal(), []);
   // The button that had the focus is disabled while the action runs.
   useEffect(() => close.current?.focus(), [isRunning]);
-  const [title, effect, words] = describe(action, status.coordinator !== undefined);
+  const [title, effect, line] = describe(action, status.coordinator !== undefined);
   const isPossible = plan?.value !== undefined && plan.value.refused === undefined && !isStale && !isRunning;
   return (
     <dialog ref={dialog} onClose={closed} aria-label={title}>
@@ -102,7 +103,7 @@ export function ActionDialog({ action, status, isStale, closed }: DialogProps): 
         <Plan {...plan.value} />
       )}
       <h3>The same in a terminal on {status.node}</h3>
-      <Command words={words.filter((word) => word !== undefined)} />
+      <Command line={line} />
       {access?.refusal !== undefined && (
         <p class="note quiet">
           <Words text={access.refusal} />

@@ -101,12 +101,8 @@ export function useFirst<Item>(
   return [showsAll ? items : items.slice(0, count), button];
 }
 
-/** A command of `systole`, quoted for a shell, with a button that copies it. */
-export function Command({ words }: { words: readonly string[] }): VNode {
-  const quoted = words.map((word) =>
-    /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`,
-  );
-  const line = ["systole", ...quoted].join(" ");
+/** A command with a button that copies it. */
+export function Command({ line }: { line: string }): VNode {
   const code = useRef<HTMLElement>(null);
   const [result, setResult] = useState<{ line: string; word: string }>();
   const copy = async (): Promise<void> => {

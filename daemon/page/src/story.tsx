@@ -1,4 +1,5 @@
 // The view "Story": the events of all nodes, or the chains of causes and effects for one group or node.
+import { commandLine } from "@systole/core/command-lines";
 import type { EventList, StatusDocument, StoryList } from "@systole/daemon";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -51,7 +52,7 @@ export function Story({ name, status }: { name: string; status: StatusDocument }
         aside={groups.includes(name) && <a href={linkTo("group", name)}>State and actions</a>}
       >
         {name === "" ? <AllEvents since={since} /> : <Stories name={name} period={{ since }} />}
-        <Command words={[...(name === "" ? ["events"] : ["explain", name]), "--since", since]} />
+        <Command line={commandLine`systole ${name === "" ? "events" : ["explain", name]} --since ${since}`} />
       </Section>
     </>
   );

@@ -1,4 +1,5 @@
 // The view "What if": runs `systole simulate` with faults that the user chooses.
+import { commandLine } from "@systole/core/command-lines";
 import type { Settings, Simulation, StatusDocument } from "@systole/daemon";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -95,7 +96,9 @@ export function WhatIf({ status }: { status: StatusDocument }): VNode {
             </button>
           )}
         </div>
-        <Command words={["simulate", ...steps.flatMap(({ deed, of }) => [`--${deed}`, of])]} />
+        <Command
+          line={["systole simulate", ...steps.map(({ deed, of }) => commandLine`--${deed} ${of}`)].join(" ")}
+        />
       </Section>
       {run !== undefined && run.answer?.value === undefined && (
         <Missing answer={run.answer} meanwhile="Simulating" />

@@ -1,5 +1,6 @@
 // A resource in its short form is named by its text, secrets included: `ocf:heartbeat:mysql::password=…`. Nodes need that name among each other, so
 // it is masked where it leaves a process: in the log, the journal, the answers of the control sockets, and on the terminal.
+import { commandLine } from "@systole/core/command-lines";
 import { isSecretName, withoutSecrets } from "@systole/core/masking";
 import { oncePerProcess } from "./once-per-process.js";
 import type { Output } from "./terminal.js";
@@ -52,8 +53,9 @@ class SecretNames {
     const added = names
       .filter((name) => !this.known.has(name) && shownName(name) !== name)
       .flatMap((name) =>
-        // Also as JSON has it, and as the masking of an agent's words leaves it.
-        [name, JSON.stringify(name).slice(1, -1), withoutSecrets(name)]
+        // Also as an advised command quotes it, as JSON has both, and as the masking of an agent's words leaves it.
+        [name, commandLine`${name}`.replace(/^'(.*)'$/s, "$1")]
+          .flatMap((form) => [form, JSON.stringify(form).slice(1, -1), withoutSecrets(form)])
           .filter((form) => !form.endsWith("***"))
           .map((form) => [form, shownName(name)] as const),
       );

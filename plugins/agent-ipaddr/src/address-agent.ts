@@ -1,6 +1,7 @@
 // The resource agent for IP addresses: adds an address to an interface and announces it, or removes it and checks that it is gone.
 import {
   type AddressSpec,
+  advised,
   type Clock,
   type HeldAddress,
   isLinkLocal,
@@ -454,7 +455,7 @@ function usedByOtherHost({ address }: HeldAddress): string {
 function heldElsewhere(wanted: WantedAddress, held: HeldAddress): string {
   return (
     `${wanted.address} is already on ${held.interface} of this node instead of ${wanted.interface}; ` +
-    `remove it there: ip address del ${held.address}/${held.prefixLength} dev ${held.interface}`
+    `remove it there with ${advised`ip address del ${held.address}/${held.prefixLength} dev ${held.interface}`}`
   );
 }
 

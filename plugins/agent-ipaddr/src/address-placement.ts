@@ -2,6 +2,7 @@
 import { BlockList } from "node:net";
 import {
   type AddressSpec,
+  advised,
   type HeldAddress,
   type IpFamily,
   isLinkLocal,
@@ -170,5 +171,5 @@ export function whyUnreachable(
 }
 
 export function isDown(name: string): string {
-  return `interface ${name} is down; enable it with \`ip link set ${name} up\``;
+  return `interface ${name} is down; enable it with ${advised`ip link set ${name} up`}`;
 }

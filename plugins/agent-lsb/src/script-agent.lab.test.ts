@@ -290,7 +290,7 @@ describe("a script that cannot be run on this node", () => {
     await chmod(join(directory, "plain"), 0o644);
     await mkdir(join(directory, "folder"));
     expect(await refusal(spec("plain"))).toBe(
-      `${directory}/plain is not executable: run chmod +x ${directory}/plain`,
+      `${directory}/plain is not executable: run \`chmod +x ${directory}/plain\``,
     );
     expect(await refusal(spec("folder"))).toBe(`${directory}/folder is not a regular file`);
     expect(await refusal(spec("gone"))).toBe(`there is no script ${directory}/gone`);

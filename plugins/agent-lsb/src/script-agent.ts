@@ -3,6 +3,7 @@ import { open, readdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import {
+  advised,
   type AgentCatalogue,
   type AgentLookup,
   endingOf,
@@ -255,7 +256,8 @@ async function locateScript(directory: string, name: string | undefined): Promis
   try {
     const file = await stat(path);
     if (!file.isFile()) return missing(`${path} is not a regular file`);
-    if ((file.mode & 0o111) === 0) return missing(`${path} is not executable: run chmod +x ${path}`);
+    if ((file.mode & 0o111) === 0)
+      return missing(`${path} is not executable: run ${advised`chmod +x ${path}`}`);
     return { found: true, path };
   } catch (cause) {
     const errno = errnoOf(cause) ?? String(cause);

@@ -3,6 +3,7 @@
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
+  advised,
   type ClusterAccess,
   endingOf,
   type FailedOperation,
@@ -181,7 +182,8 @@ export async function locateAgent(root: string, args: readonly string[]): Promis
   try {
     const file = await stat(path);
     if (!file.isFile()) return missing(`${path} is not a regular file`);
-    if ((file.mode & 0o111) === 0) return missing(`${path} is not executable: run chmod +x ${path}`);
+    if ((file.mode & 0o111) === 0)
+      return missing(`${path} is not executable: run ${advised`chmod +x ${path}`}`);
     return {
       found: true,
       file: { provider, type, path, version: `${file.ino}:${file.size}:${file.mtimeMs}` },

@@ -83,7 +83,7 @@ describe("start", () => {
   });
 
   it.each([
-    ["masked", "run systemctl unmask web.service"],
+    ["masked", "run `systemctl unmask web.service`"],
     ["bad-setting", "cannot be loaded (bad-setting)"],
   ])("of a %s unit is not possible on this node", async (load, reason) => {
     await systemctl.set("load", load);
@@ -129,7 +129,7 @@ describe("stop", () => {
     expect(await agent.stop(web, live())).toEqual({
       ok: false,
       kind: "error",
-      reason: "processes of web.service have survived its stop: see systemctl status web.service",
+      reason: "processes of web.service have survived its stop: see `systemctl status web.service`",
     });
     expect(await systemctl.calls()).not.toContain("reset-failed");
   });

@@ -1,14 +1,15 @@
 // Units of systemd as resources, and their descriptions.
 import { existsSync } from "node:fs";
-import type {
-  AgentAction,
-  AgentCatalogue,
-  AgentLookup,
-  OperationResult,
-  Processes,
-  ResourceAgent,
-  ResourceSpec,
-  ServiceNeeds,
+import {
+  advised,
+  type AgentAction,
+  type AgentCatalogue,
+  type AgentLookup,
+  type OperationResult,
+  type Processes,
+  type ResourceAgent,
+  type ResourceSpec,
+  type ServiceNeeds,
 } from "@systole/sdk";
 import type { Systemctl, SystemdUnits } from "@systole/sdk/node";
 import { changedAtMs, loadOf, provenAtMs } from "./loaded-files.js";
@@ -82,7 +83,7 @@ export class UnitAgent implements ResourceAgent {
     const { atMs, canReload } = await loadOf(name.unit, this.units, signal);
     if (atMs > 0 && (await changedAtMs(configuration)) > atMs) {
       if (!canReload) {
-        const reason = `${name.unit} needs a restart for that; run \`systole restart ${resource.name}\` at a good time`;
+        const reason = `${name.unit} needs a restart for that; run ${advised`systole restart ${resource.name}`} at a good time`;
         return { ok: false, kind: "error", reason };
       }
       const loaded = await this.units.systemctl.ask(["reload", "--", name.unit], signal);

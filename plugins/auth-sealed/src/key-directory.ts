@@ -2,7 +2,7 @@
 // has the word `x25519` and the key in base64; anything after that is a comment. Files that other users could read or replace are refused.
 
 import { join, dirname } from "node:path";
-import { SystoleError, errorText, errnoOf } from "@systole/sdk";
+import { advised, SystoleError, errorText, errnoOf } from "@systole/sdk";
 import { type FileInfo, type Files, LOCAL_FILES } from "@systole/sdk/node";
 import { PublicKey, SecretKey, type RevokedKey } from "./node-keys.js";
 import { MAX_KEY_FILE_BYTES, MAX_NODE_KEYS, MAX_PEERS, MAX_REVOKED } from "./sealed-limits.js";
@@ -214,12 +214,12 @@ function judge(
 ): void {
   const own = process.geteuid?.();
   if (found.uid !== own && found.uid !== 0)
-    throw unsafe(path, `belongs to user ${found.uid}`, `run \`chown ${own} ${path}\``);
+    throw unsafe(path, `belongs to user ${found.uid}`, `run ${advised`chown ${own} ${path}`}`);
   if ((found.mode & forbidden) === 0) return;
   const octal = (found.mode & 0o777).toString(8).padStart(4, "0");
   const risk = forbidden === SHARED ? "can be read by other users" : "can be changed by other users";
-  const advice = forbidden === SHARED ? `chmod 600 ${path}` : `chmod go-w ${path}`;
-  throw unsafe(path, `${risk} (mode ${octal})`, `run \`${advice}\``);
+  const advice = forbidden === SHARED ? advised`chmod 600 ${path}` : advised`chmod go-w ${path}`;
+  throw unsafe(path, `${risk} (mode ${octal})`, `run ${advice}`);
 }
 
 function unsafe(path: string, what: string, advice: string): SystoleError {

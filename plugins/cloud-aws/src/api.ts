@@ -1,6 +1,6 @@
 // Calls the API of EC2 with the official client, which repeats a call after a temporary error, and switches instances on and off.
 import { EC2, type EC2ClientConfig, type Instance } from "@aws-sdk/client-ec2";
-import { CloudError, type CloudFailure, errnoOf, errorText, timeLimit } from "@systole/sdk";
+import { advised, CloudError, type CloudFailure, errnoOf, errorText, timeLimit } from "@systole/sdk";
 import type { Power, PowerSwitch } from "@systole/sdk/cloud";
 import { httpFetch } from "@systole/sdk/http";
 import * as v from "valibot";
@@ -155,7 +155,7 @@ export class Ec2Api implements PowerSwitch {
       signal,
     );
     return attribute?.DisableApiStop?.Value === true
-      ? `it has stop protection; run \`aws ec2 modify-instance-attribute --instance-id ${id} --no-disable-api-stop\``
+      ? `it has stop protection; run ${advised`aws ec2 modify-instance-attribute --instance-id ${id} --no-disable-api-stop`}`
       : undefined;
   }
 }

@@ -1,5 +1,6 @@
 // A fence device that runs one fence agent: it finds the node's plug, runs the agent, and translates its exit code.
 import {
+  advised,
   type ClusterAccess,
   endingOf,
   type FenceAction,
@@ -108,7 +109,7 @@ export class AgentDevice implements FenceDevice {
     if (this.quirks.unsafe !== undefined) return `${settings.agent} cannot be used: ${this.quirks.unsafe}`;
     if (action !== "on" || !description.needsUnfencing) return undefined;
     // Run here, it would register this node under the key of the fenced one.
-    return `only the node itself can undo this fence: run \`${settings.agent} --action=on\` on it when it starts`;
+    return `only the node itself can undo this fence: run ${advised`${settings.agent} --action=on`} on it when it starts`;
   }
 
   /**
@@ -122,7 +123,7 @@ export class AgentDevice implements FenceDevice {
     if ((await this.agentStatus(node, signal)) === "on") return undefined;
     return (
       `${settings.agent} finds no key of ${node} on the disks, so they may be open to every node: ` +
-      `list all nodes under hosts, and run \`${settings.agent} --action=on\` on each before Systole starts`
+      `list all nodes under hosts, and run ${advised`${settings.agent} --action=on`} on each before Systole starts`
     );
   }
 

@@ -2,7 +2,7 @@
 // The daemon has no services at that time, so this file starts processes and reads files by itself.
 import { execFile } from "node:child_process";
 import { readdir, stat } from "node:fs/promises";
-import { didYouMean, nearestWord, errorText, Semaphore } from "@systole/sdk";
+import { advised, didYouMean, nearestWord, errorText, Semaphore } from "@systole/sdk";
 import * as v from "valibot";
 import {
   canList,
@@ -169,7 +169,7 @@ function parameterProblems(
 }
 
 function advice(agent: string): string {
-  return `; \`${agent} -o metadata\` lists its parameters`;
+  return `; ${advised`${agent} -o metadata`} lists its parameters`;
 }
 
 /** Reports required parameters that are not configured, neither by their current name nor by their older one. */

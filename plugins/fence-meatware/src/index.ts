@@ -1,5 +1,6 @@
 /** Provides the fence device `meatware`, which asks an operator to switch nodes off. @packageDocumentation */
 import {
+  advised,
   ClusterAccess,
   Confirmations,
   definePlugin,
@@ -63,7 +64,7 @@ class MeatwareDevice implements FenceDevice {
         kind: "error",
         reason: "operators only confirm that a node is off; start it by hand",
       };
-    const todo = `make sure by hand that ${node} is ${action === "off" ? "off" : "off, or was reset"}, then run: systole fence confirm ${node} --yes`;
+    const todo = `make sure by hand that ${node} is ${action === "off" ? "off" : "off, or was reset"}, then run ${advised`systole fence confirm ${node} --yes`}`;
     reportTo(log)("fence.person-asked", { node, action, todo });
     const confirmed = await confirmations.ask(node, signal);
     log.info("fence.person-answered", { node, confirmed });

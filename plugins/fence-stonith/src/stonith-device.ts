@@ -1,6 +1,7 @@
 // A fence device of heartbeat's STONITH: it runs the program `stonith` or a script, and translates the exit code.
 import {
   type ClusterAccess,
+  commandLine,
   endingOf,
   type FenceAction,
   type FenceDevice,
@@ -153,7 +154,7 @@ export class StonithDevice implements FenceDevice {
     const file = settings.configFile ?? "";
     const { text, mode } = await places.read(file);
     if ((mode & READABLE_BY_ALL) !== 0)
-      log.warn("fence.secrets-exposed", { device: name, file, advice: `chmod 0600 ${file}` });
+      log.warn("fence.secrets-exposed", { device: name, file, advice: commandLine`chmod 0600 ${file}` });
     const line = lineOfValues(text.slice(0, MAX_PARAMETER_FILE_CHARACTERS));
     if (line === undefined) throw new Error(`${file} has no line with parameters`);
     return line;

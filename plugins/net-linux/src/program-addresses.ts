@@ -262,7 +262,7 @@ export class ProgramAnnouncer {
     if (!link.up)
       throw addressFailed(
         `announce ${address} on ${link.name}`,
-        `the interface is down; enable it with "ip link set ${link.name} up"`,
+        "the interface is down; enable it with `ip link set NAME up`",
       );
     if (family === 4) {
       await Promise.all([sendArp("-U", address, link.name), sendArp("-A", address, link.name)]);

@@ -2,7 +2,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { isIPv4 } from "node:net";
 import { createSecureContext } from "node:tls";
-import { readSecret, SystoleError, errorText } from "@systole/sdk";
+import { advised, readSecret, SystoleError, errorText } from "@systole/sdk";
 import { LOCAL_SECRETS } from "@systole/sdk/node";
 import * as v from "valibot";
 import {
@@ -199,7 +199,7 @@ async function pem(path: string): Promise<Buffer> {
 async function secretPem(path: string): Promise<Buffer> {
   const bytes = await pem(path);
   if (((await stat(path)).mode & READABLE_BY_ALL) !== 0)
-    throw unreadable(`every user of this machine can read ${path}; run: chmod 0600 ${path}`);
+    throw unreadable(`every user of this machine can read ${path}; run ${advised`chmod 0600 ${path}`}`);
   return bytes;
 }
 

@@ -1,6 +1,6 @@
 // Decides which sockets the media of an interface need, given the interface's present state. A socket whose plan has changed is replaced.
 import { isIPv4, isIPv6 } from "node:net";
-import { type HeldAddress, type IpFamily, isLinkLocal, type NetworkInterface } from "@systole/sdk";
+import { advised, type HeldAddress, type IpFamily, isLinkLocal, type NetworkInterface } from "@systole/sdk";
 import { withoutZone, type Medium } from "./media-config.js";
 
 /** The state of an interface at one moment. */
@@ -116,7 +116,8 @@ function readerAddress(medium: Medium, facts: InterfaceFacts): string | undefine
 export function whyUnusable(medium: Medium, facts: InterfaceFacts, binding: Binding): string | undefined {
   if (facts.link === undefined)
     return `interface ${facts.name} does not exist; check its name with "ip link"`;
-  if (!facts.link.up) return `interface ${facts.name} is down; enable it with "ip link set ${facts.name} up"`;
+  if (!facts.link.up)
+    return `interface ${facts.name} is down; enable it with ${advised`ip link set ${facts.name} up`}`;
   if (!facts.link.running) return `interface ${facts.name} has no carrier; check its cable and the switch`;
   if (destination(medium, facts) === undefined) {
     return `interface ${facts.name} has no IPv4 address with a broadcast address; give it one, or use unicast`;

@@ -160,11 +160,10 @@ describeInLab("a cluster in a cloud", () => {
     const attempts = await form(FLOATING_IP);
     provider.mock.state.failures = 1000;
     expect(await lab.run("alpha", "move", "web", "bravo")).toMatchObject({
-      code: 124,
+      code: 1,
       stderr: expect.stringContaining("action_failed"),
     });
     await lab.servedBy("alpha");
-    await lab.systole("alpha", "clear", "web");
     Object.assign(provider.mock.state, { failures: 0, slowMs: 70_000 });
     await lab.until(
       "bravo to be fit",

@@ -57,9 +57,8 @@ describeInLab("commands in a cloud", () => {
   it("need no cleanup for a drill after a move that the cloud has refused", async () => {
     const { lab, state } = await clusterOf(TWO);
     state.failures = 1000;
-    expect((await lab.run("alpha", "move", "web", "bravo")).code).toBe(124);
+    expect((await lab.run("alpha", "move", "web", "bravo")).code).toBe(1);
     expect((await lab.run("alpha", "status")).stdout).not.toContain("systole cleanup");
-    await lab.systole("alpha", "clear", "web");
     state.failures = 0;
     // An obstacle outlasts its cause by two seconds, and a drill is refused until then.
     await lab.until(

@@ -12,9 +12,11 @@ it("requests last until an operator ends them", async () => {
   for (const [line, key, value] of [
     ["ban nginx bravo --for 90s", "wishes", [wish("ban", "bravo", 90_000)]],
     ["unban nginx bravo", "wishes", []],
-    ["move nginx", "wishes", [wish("ban", "alpha")]],
+    ["move nginx", "wishes", []],
     ["clear nginx", "wishes", []],
     ["move nginx charlie --for 10m", "wishes", [wish("move", "charlie", 600_000)]],
+    ["move nginx --for 1m", "wishes", [wish("move", "alpha", 60_000)]],
+    ["move nginx charlie", "wishes", []],
     ["clear", "wishes", []],
     ["ban nginx", "wishes", [wish("ban", "charlie")]],
     ["ban web", "wishes", [wish("ban", "charlie"), wish("ban", "alpha")]],

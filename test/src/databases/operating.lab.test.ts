@@ -63,7 +63,6 @@ describeInLab("operating PostgreSQL on three nodes", () => {
       expect(primary().name).toBe(to);
       await native.whole();
     }
-    await systole("clear", "db-address");
     expect(await wishes()).toEqual([]);
     await systole("node", "standby", "charlie");
     await native.whole(TWO);
@@ -114,7 +113,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await native.sql(higher, "alter system set max_locks_per_transaction = 128");
     await systole("restart", "db", "--node", higher.name);
     await native.whole();
-    await systole("move", "db", higher.name);
+    await systole("move", "db", higher.name, "--for", "1h");
     await native.writesAgain();
     await native.lab.power.switchOff(higher.name);
     await native.writesAgain();

@@ -10,7 +10,7 @@
 // The disk names a peer for as long as a sudden end of this node would probably be that peer's work: after the peer has fallen silent, until this node
 // has fenced it or `LIMITS.fenceRaceMs` have passed; and for `LIMITS.fenceRevengeMs` after a fence without having heard it, in which it may boot.
 // A majority, and an operator, are never restrained.
-import { isRecord, type NodeView, type PolicyInit } from "../../ports/index.js";
+import { advised, isRecord, type NodeView, type PolicyInit } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { textsIn } from "../read-json.js";
 import { answerOfOtherGroups, Elsewhere } from "../runner/elsewhere.js";
@@ -70,7 +70,7 @@ export class BlindFences {
   restraint(node: string, living: readonly string[], nowMs: number): Restraint | undefined {
     const { self, nodes } = this.init.policy;
     if (this.heard.has(node) || living.length * 2 > nodes.length) return undefined;
-    const byHand = `\`systole fence ${node} --yes\` fences it all the same`;
+    const byHand = `${advised`systole fence ${node} --yes`} fences it all the same`;
     const all = this.init.groups.map(({ elsewhere }) => elsewhere);
     for (const addresses of all) addresses.ask(nowMs);
     const answer = all.some((one) => one.isAsking()) ? undefined : answerOfOtherGroups(all, nowMs);

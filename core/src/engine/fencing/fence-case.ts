@@ -1,5 +1,5 @@
 // One node that must be fenced, from the moment when this is known until the fence is confirmed.
-import type { FenceCaseView, FencingRules } from "../../ports/index.js";
+import { advised, type FenceCaseView, type FencingRules } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import type { Restraint } from "./blind-fences.js";
 
@@ -136,6 +136,6 @@ function waitsFor(open: FenceCase, phase: FenceCaseView["phase"], nextInMs: numb
     case "elsewhere":
       return `another node fences ${node}${last}`;
     case "given-up":
-      return `an operator: switch ${node} off and run \`systole fence confirm ${node} --yes\`, or \`systole fence ${node} --yes\` to try again${last}`;
+      return `an operator: switch ${node} off and run ${advised`systole fence confirm ${node} --yes`}, or ${advised`systole fence ${node} --yes`} to try again${last}`;
   }
 }

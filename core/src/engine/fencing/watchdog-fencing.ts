@@ -2,16 +2,17 @@
 // after the lease has ended (own-watchdog.ts). So its peers can count it as fenced by waiting (verdicts.ts). What both need to know travels in the
 // status messages (note.ts, receipts.ts).
 // `sbd watch` is not used: only one program can hold the watchdog, and without Pacemaker it resets every node when the disk is lost.
-import type {
-  MailboxContent,
-  Message,
-  NodeView,
-  PolicyInit,
-  PolicyInput,
-  PolicyOutput,
-  WatchdogRules,
-  WatchdogState,
-  WatchdogView,
+import {
+  advised,
+  type MailboxContent,
+  type Message,
+  type NodeView,
+  type PolicyInit,
+  type PolicyInput,
+  type PolicyOutput,
+  type WatchdogRules,
+  type WatchdogState,
+  type WatchdogView,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { hasLeft, isLive, peersIn } from "../nodes.js";
@@ -283,5 +284,5 @@ function viewOf(node: string, { timeoutMs, reason }: Omit<Note, "peers">, waitMs
 function troubleOf(mailbox: MailboxContent | undefined): string | undefined {
   if (mailbox?.kind === "unreadable") return `its mailbox cannot be read: ${mailbox.reason}`;
   if (mailbox?.kind !== "fence") return undefined;
-  return `${mailbox.from} has fenced it, and has not heard it since; if ${mailbox.from} is off, run \`systole fence confirm ${mailbox.from}\` there`;
+  return `${mailbox.from} has fenced it, and has not heard it since; if ${mailbox.from} is off, run ${advised`systole fence confirm ${mailbox.from}`} there`;
 }

@@ -1,11 +1,12 @@
 // Requests of operators under the home rule: moves that happen once, and what a change of the cluster record would do.
-import type {
-  ClusterRecord,
-  GroupSet,
-  OperatorRequest,
-  PolicyOutput,
-  RecordChange,
-  RequestPlan,
+import {
+  advised,
+  type ClusterRecord,
+  type GroupSet,
+  type OperatorRequest,
+  type PolicyOutput,
+  type RecordChange,
+  type RequestPlan,
 } from "../../ports/index.js";
 import { refusalOf } from "../forecast/outlook.js";
 import { type Answer, groupsText, namedGroups, PendingRequests } from "../operator-requests.js";
@@ -214,12 +215,14 @@ function heldInMaintenance(
 /** Which setting would undo a move to that node, or to any, and how to end it. */
 function heldByOperator(key: string, to: string | undefined, record: ClusterRecord): string | undefined {
   const wanted = movedTo(key, record);
-  if (disabled(key, record) !== undefined) return `${key} is disabled; \`systole enable ${key}\` ends that`;
+  if (disabled(key, record) !== undefined)
+    return `${key} is disabled; ${advised`systole enable ${key}`} ends that`;
   if (wanted !== undefined && wanted !== to)
-    return `an operator moved ${key} to ${wanted}; \`systole clear ${key}\` ends that`;
+    return `an operator moved ${key} to ${wanted}; ${advised`systole clear ${key}`} ends that`;
   const why = to === undefined ? undefined : exclusionOf(key, to, record);
-  const remedy = why?.cause === "node-mode" ? `node online ${to}` : `unban ${key} ${to}`;
-  return why && `${key}: ${why.text}; \`systole ${remedy}\` ends that`;
+  const remedy =
+    why?.cause === "node-mode" ? advised`systole node online ${to}` : advised`systole unban ${key} ${to}`;
+  return why && `${key}: ${why.text}; ${remedy} ends that`;
 }
 
 /** Whether the group runs on `to`, or has failed there. Undefined: neither yet. */

@@ -6,6 +6,7 @@
 // 4. When the owner of a claim is gone, the first suitable node claims the group for itself.
 // 5. If two nodes run a group, the one that its peer cannot hear stops it; if they hear each other, the one with the lower claim does.
 // 6. A node that was isolated, suspended or restarted renews its claim before it starts the group, so that older confirmations do not count.
+import { advised } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { isLive } from "../nodes.js";
 import { because, joined, type Reason } from "../reason.js";
@@ -277,7 +278,7 @@ function mayRunStuck({ cannotStopOn }: GroupFacts, world: World): Reason | undef
   return because(
     "fencing",
     [name],
-    `${name} could not stop it, and is dead: it may still run there; when that machine is off, run \`systole fence confirm ${name}\``,
+    `${name} could not stop it, and is dead: it may still run there; when that machine is off, run ${advised`systole fence confirm ${name}`}`,
   );
 }
 

@@ -1,10 +1,11 @@
 // Applies changes to a record. Pure functions: the same record and change give the same result on every node.
-import type {
-  ClusterRecord,
-  MemberChange,
-  RecordChange,
-  RecordedMember,
-  RecordedWish,
+import {
+  advised,
+  type ClusterRecord,
+  type MemberChange,
+  type RecordChange,
+  type RecordedMember,
+  type RecordedWish,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import {
@@ -53,7 +54,7 @@ function obstacleToMembers(record: ClusterRecord, change: MemberChange): string 
     return "the configuration has a conflict; end it first, as `systole record` shows";
   const { keys = [] } = (join && entryOf(record.members, join.node)) ?? {};
   if (join !== undefined && keys.length > 0 && !keys.includes(join.key))
-    return `the cluster has a node ${join.node} already; if this machine takes its place, run \`systole node replace ${join.node}\` on a node`;
+    return `the cluster has a node ${join.node} already; if this machine takes its place, run ${advised`systole node replace ${join.node}`} on a node`;
   const { length } = Object.keys(withMembers(record, change).members ?? {});
   if (length === 0 && record.members !== undefined) return "the last node cannot be deleted";
   return length > LIMITS.nodes ? `there can be at most ${LIMITS.nodes} nodes` : undefined;

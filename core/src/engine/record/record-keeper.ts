@@ -2,6 +2,7 @@
 // them by themselves: by-consensus.ts where there is a majority, by-merging.ts elsewhere. docs/record.md states what each guarantees.
 import { eventEffect } from "../../events/index.js";
 import {
+  advised,
   type AgreementView,
   type ClusterRecord,
   type Message,
@@ -404,7 +405,7 @@ export class RecordKeeper {
     const { around, copy } = this;
     const missing = around.lacking(around.members(copy.current));
     if (missing.length === 0) return "repair these voters; a witness may be installed anew with its secret";
-    return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run \`systole node delete ${missing.join(" ")} --force\``;
+    return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run ${advised`systole node delete ${missing} --force`}`;
   }
 
   private problem(): string | undefined {

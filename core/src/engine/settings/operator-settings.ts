@@ -1,11 +1,12 @@
 // The change of the cluster record that an operator's request stands for, and whether it can be made.
-import type {
-  ClusterRecord,
-  GroupView,
-  OperatorRequest,
-  PlacementGroup,
-  PlacementRules,
-  RecordChange,
+import {
+  advised,
+  type ClusterRecord,
+  type GroupView,
+  type OperatorRequest,
+  type PlacementGroup,
+  type PlacementRules,
+  type RecordChange,
 } from "../../ports/index.js";
 import { outlooksOf } from "../forecast/by-rules.js";
 import { refusalOf } from "../forecast/outlook.js";
@@ -45,7 +46,7 @@ export function recordedBy(
       };
     case "takeover":
       if (request.set === "foreign")
-        return { refused: `groups have no home node here; \`systole move GROUP ${self}\` takes one` };
+        return { refused: `groups have no home node here; ${advised`systole move GROUP ${self}`} takes one` };
       return { kind: "mode", node: self, mode: "online" };
     case "move":
       return moved(request, groups(), successorOf);
@@ -76,9 +77,9 @@ function moved(
     const [only] = spare;
     if (only !== undefined && spare.length === 1) return moveTo(only.home);
     const advice = meant[0]?.promotable
-      ? `move ${group} NODE\` promotes the copy on one`
-      : `ban ${group} NODE\` keeps it from one`;
-    return { refused: `${group} runs on many nodes; \`systole ${advice}` };
+      ? `${advised`systole move ${group} NODE`} promotes the copy on one`
+      : `${advised`systole ban ${group} NODE`} keeps it from one`;
+    return { refused: `${group} runs on many nodes; ${advice}` };
   }
   const node = meant[0]?.owner;
   if (node === undefined)
@@ -127,7 +128,7 @@ export function judgeChange(
       const { node, kind, role } = change.wish;
       if (role !== undefined && group.promotable === undefined)
         return {
-          refused: `${group.name} is not promotable; \`systole ban ${group.name} ${node}\` keeps it off the node`,
+          refused: `${group.name} is not promotable; ${advised`systole ban ${group.name} ${node}`} keeps it off the node`,
         };
       const problem =
         nodeProblem(node, rules) ?? (kind === "move" ? moveProblem(group, node, record) : undefined);
@@ -167,12 +168,12 @@ function moveProblem(
     return { refused: `${name} is never to run on ${node}: its configuration says so` };
   if (clone !== undefined && promotable === undefined)
     return {
-      refused: `${name} runs on many nodes, and is not moved; \`systole ban ${name} NODE\` keeps it from one`,
+      refused: `${name} runs on many nodes, and is not moved; ${advised`systole ban ${name} NODE`} keeps it from one`,
     };
   const mode = modes[node];
   return mode === undefined
     ? undefined
-    : { refused: `${node} is in ${mode}; \`systole node online ${node}\` ends that` };
+    : { refused: `${node} is in ${mode}; ${advised`systole node online ${node}`} ends that` };
 }
 
 // Checks whether a change can take effect now. If maintenance or the lack of a suitable node prevents it, it is refused before it is recorded;
@@ -297,8 +298,8 @@ export function maintenanceOf(
   if (maintenance === "cluster")
     return "the whole cluster is in maintenance; `systole maintenance off` ends that";
   if (maintenance.includes(group))
-    return `it is in maintenance; \`systole maintenance off ${group}\` ends that`;
+    return `it is in maintenance; ${advised`systole maintenance off ${group}`} ends that`;
   if (modes[node] === "maintenance")
-    return `${node} is in maintenance; \`systole node online ${node}\` ends that`;
+    return `${node} is in maintenance; ${advised`systole node online ${node}`} ends that`;
   return undefined;
 }

@@ -8,13 +8,14 @@
 //   has arrived, and the rules leave it there        ends the move
 //   has arrived, and the rules would move it back    lifts the time limit
 //   has not arrived                                  ends the move
-import type {
-  GroupView,
-  PolicyOutput,
-  PolicyView,
-  RecordChange,
-  RecordedWish,
-  RecordStamp,
+import {
+  advised,
+  type GroupView,
+  type PolicyOutput,
+  type PolicyView,
+  type RecordChange,
+  type RecordedWish,
+  type RecordStamp,
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { type Answer, PendingRequests } from "../operator-requests.js";
@@ -197,7 +198,7 @@ export class RecordRequests {
   private answerTo({ wish: { group, node }, unchanged }: Move, { ok, reason }: Answer): Answer {
     const wishes = this.wishesOf(group);
     const left = wishes.find((one) => one.kind === "move" && one.node === node);
-    const clear = `\`systole clear ${group}\``;
+    const clear = advised`systole clear ${group}`;
     if (!ok && left === undefined) return { ok, reason: `the move was called off: ${reason}` };
     if (!ok)
       return {
@@ -226,10 +227,11 @@ function beginsMaintenance(change: RecordChange): boolean {
 
 /** How an operator can revoke the change. */
 function howToRevoke(change: RecordChange): string {
-  if (change.kind === "wish") return `, unless \`systole clear ${change.wish.group}\` ends it`;
-  if (change.kind === "disable" && change.on) return `, unless \`systole enable ${change.group}\` ends it`;
+  if (change.kind === "wish") return `, unless ${advised`systole clear ${change.wish.group}`} ends it`;
+  if (change.kind === "disable" && change.on)
+    return `, unless ${advised`systole enable ${change.group}`} ends it`;
   if (change.kind === "mode" && change.mode !== "online")
-    return `, unless \`systole node online ${change.node}\` ends it`;
+    return `, unless ${advised`systole node online ${change.node}`} ends it`;
   return "";
 }
 

@@ -1,6 +1,7 @@
 // Plugins in a folder, such as `use: ./wall`. `plan` and `apply` pack the folder and give its entry the digest, so nodes run it like any packed plugin.
 // A node without the folder gets a copy, which follows the version in use until somebody edits it. No other folder is ever written.
 import { join, resolve } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import type { Files } from "@systole/core/files";
 import { glob } from "../../kit/glob.js";
 import type { Machine } from "../../kit/machine.js";
@@ -36,7 +37,7 @@ export async function withPackedFolders(
       if (!sinceMs || changeTimes(files, folder).some((atMs) => atMs > sinceMs)) digest = own;
       else if (own !== digest)
         warn(
-          `${folder} is older than the code in use, and is left out; to apply it, run \`touch ${folder}\``,
+          `${folder} is older than the code in use, and is left out; to apply it, run ${advised`touch ${folder}`}`,
         );
       if (!files.blocking.exists(packedPlace(haDir, own)))
         await unpack(machine, haDir, own, packedPlace(haDir, own));

@@ -1,6 +1,7 @@
 // `systole arbiter init` writes the function into a folder, and `systole arbiter add` puts it into the configuration of all nodes.
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
+import { advised, commandLine } from "@systole/core/command-lines";
 import { SecretKey } from "@systole/auth-sealed/keys";
 import type { ClusterModel } from "@systole/core";
 import { attemptCall, FRAMES_PURPOSE, framesCall } from "@systole/sdk/http";
@@ -81,7 +82,7 @@ export async function initArbiter(
       "Deploy it from that folder:",
       ...DEPLOY[on](title).map((line) => `  ${line}`),
       "Then, on this machine:",
-      `  systole arbiter add ${folder} URL`,
+      `  ${commandLine`systole arbiter add ${folder} URL`}`,
     ];
     change.terminal.out.write(lines.map((line) => `${sanitize(line)}\n`).join(""));
     return { ok: true, changed: true, reason: `${folder} has the function and its secret. ${costOf(model)}` };
@@ -105,7 +106,9 @@ export async function addArbiter(
     const secret = secretIn(await machine.files.text(join(folder, SECRET_FILE)).catch(() => undefined));
     const before = (await change.modelOf(change.text))?.arbiter;
     if (before !== undefined && before.publicKey !== secret.publicKey)
-      throw new Error(`the cluster has another arbiter; \`systole node delete ${before.name}\` removes it`);
+      throw new Error(
+        `the cluster has another arbiter; ${advised`systole node delete ${before.name}`} removes it`,
+      );
     const text = withArbiter(change.text, secret, url);
     if (text === change.text) return { ...(await outcomeOf(machine, secret.name, options)), changed: false };
     await modelWith(machine, change, text);
@@ -190,6 +193,6 @@ async function outcomeOf(machine: Machine, name: string, { runDir, timeout }: Ad
   });
   if (why === undefined)
     return { ok: true, reason: `${name} votes now; keep its folder secret, or delete it` };
-  const reason = `${name} is in the configuration, but does not vote yet: ${why}; see \`systole status\`, or run \`systole node delete ${name}\``;
+  const reason = `${name} is in the configuration, but does not vote yet: ${why}; see \`systole status\`, or run ${advised`systole node delete ${name}`}`;
   return { ok: false, reason, mayStillHappen: true };
 }

@@ -1,4 +1,5 @@
 // `systole config explain KEY`: shows what a key of systole.yaml means, from the schema that checks the file.
+import { advised } from "@systole/core/command-lines";
 import { nearestWord } from "@systole/sdk";
 import * as v from "valibot";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -31,7 +32,7 @@ export function explainKey(
     const advice = adviceForKey(installation, dotted.split("."), ifMisspelt);
     err.write(`systole: there is no key "${dotted.split(".").at(-1) ?? ""}" in ${where}${advice}\n`);
     if (advice === "")
-      err.write(`systole: \`systole config explain ${found.known}\` lists the possible keys\n`);
+      err.write(`systole: ${advised`systole config explain ${found.known}`} lists the possible keys\n`);
     return EXIT_CODES.error;
   }
   out.write(json ? jsonText(found.key) : page(installation, found.key, out));

@@ -1,4 +1,5 @@
 // Finds risks for the next failover by comparing the nodes: clocks, versions, files, and nodes that could not be examined.
+import { advised } from "@systole/core/command-lines";
 import { groupBy } from "../../kit/group-by.js";
 import type { Machine } from "../../kit/machine.js";
 import type { Unanswered } from "../../node/control/call-answers.js";
@@ -94,7 +95,7 @@ export function fileFindings(
 ): readonly Finding[] {
   const files = group === undefined ? "the named files" : `the files of ${group}`;
   const remedy = isSynced
-    ? `\`systole sync ${group}\` copies those below \`paths\` of \`sync\`; add the others there`
+    ? `${advised`systole sync ${group}`} copies those below \`paths\` of \`sync\`; add the others there`
     : "copy the right ones to the other nodes";
   const about = group === undefined ? [...new Set(differences.map(({ path }) => path))] : [group];
   const list = differences.slice(0, SHOWN_FILES).map(({ path, reason }) => `${path} (${reason})`);

@@ -1,4 +1,5 @@
 // `systole fence …`: asks the daemon, and prints its answer as text or JSON.
+import { advised } from "@systole/core/command-lines";
 import { durationText } from "@systole/core/durations";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
@@ -124,7 +125,10 @@ function statusTable({ cases, questions }: FenceDocumentOf<"status">, output: Ou
     ].join(""),
   );
   const asked = questions.map((node) =>
-    wrappedText(`A person is asked: is ${node} off? \`systole fence confirm ${node} --yes\` answers.`, ""),
+    wrappedText(
+      `A person is asked: is ${node} off? ${advised`systole fence confirm ${node} --yes`} answers.`,
+      "",
+    ),
   );
   return [...open, ...asked].join("");
 }

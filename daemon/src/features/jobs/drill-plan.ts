@@ -1,5 +1,6 @@
 // Turns an operator's request into the order of a drill, and refuses faults that could damage data or switch a machine off by surprise.
 import { isIPv6 } from "node:net";
+import { advised } from "@systole/core/command-lines";
 import type { ClusterModel } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import type { GroupMember, GroupSpec } from "@systole/core/ports";
@@ -56,7 +57,7 @@ export function planDrill(
   const placed = fault === "move" ? placedIn(status, group.key) : undefined;
   if (placed !== undefined)
     throw refusal(
-      `the drill would end an operator's move or ban of ${placed}; run \`systole clear ${placed}\` first`,
+      `the drill would end an operator's move or ban of ${placed}; run ${advised`systole clear ${placed}`} first`,
     );
   const replicated = replicationBehind(group.key, status)?.resource;
   const server = model.groups.flatMap(({ resources }) => resources).filter(({ name }) => name === replicated);

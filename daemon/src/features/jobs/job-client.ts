@@ -1,4 +1,5 @@
 // How commands and workers reach the copies of the job: read the newest, take the lock, write a change, and follow the progress.
+import { advised } from "@systole/core/command-lines";
 import { type Clock } from "@systole/core/ports";
 import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
@@ -148,7 +149,7 @@ export class JobClient {
       if (copy?.id === job.id) [job, heardAtMs] = [copy, this.clock.nowMs()];
       else if (this.clock.nowMs() - heardAtMs > job.withinMs)
         throw refusal(
-          `the daemon of this node does not answer; run \`systole ${job.order.kind} --follow\` on another node`,
+          `the daemon of this node does not answer; run ${advised`systole ${job.order.kind} --follow`} on another node`,
           EXIT_CODES.timeout,
         );
     }

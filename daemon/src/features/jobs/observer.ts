@@ -5,6 +5,7 @@
 //   return  moves the groups back, stops the client, and judges the gap   done, failed
 //
 // Invariant: one worker performs both steps, because the measurement is in its memory. Its successor fails the drill.
+import { advised } from "@systole/core/command-lines";
 import { durationText } from "@systole/core/durations";
 import { errorText } from "@systole/core/errors";
 import { refusal } from "../../kit/exit-codes.js";
@@ -142,7 +143,7 @@ function shortcomingOf({ takenOverBy, fault, back, reset }: Measured, order: Dri
   if (takenOverBy === undefined && reset?.happened === true)
     return `no other node answered for ${group} before ${owner} was back from its reset; if it boots faster than its peers wait, delay its boot for the drill`;
   if (takenOverBy === undefined && order.fault !== "stop-service")
-    return `no other node answered for ${group} within ${durationText(faultMs)}; see \`systole explain ${group}\`, give it more time with --for, or name its port with --url`;
+    return `no other node answered for ${group} within ${durationText(faultMs)}; see ${advised`systole explain ${group}`}, give it more time with --for, or name its port with --url`;
   const gapMs = Math.max(fault.gapMs, back?.gapMs ?? 0);
   return gapMs > maxGapMs
     ? `the gap of ${gapText(gapMs)} is longer than --max-gap ${gapText(maxGapMs)}`

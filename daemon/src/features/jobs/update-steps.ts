@@ -13,6 +13,7 @@
 // - At most one node is out of service, and it runs no group when its command or its reboot begins.
 // - The next node begins only when the standbys of replicated resources follow again, and a failover is as safe as before.
 // - The command and the reboot run at most once in a round: each is recorded on disk before it begins.
+import { advised } from "@systole/core/command-lines";
 import * as v from "valibot";
 import { refusal } from "../../kit/exit-codes.js";
 import { Replication } from "../../node/status/replication-schema.js";
@@ -71,7 +72,7 @@ class Turn {
     const status = await worker.settled();
     const mode = status.record?.modes[node];
     if (mode === "maintenance")
-      throw refusal(`${node} is in maintenance; \`systole node online ${node}\` ends that`);
+      throw refusal(`${node} is in maintenance; ${advised`systole node online ${node}`} ends that`);
     const owners = ownersIn(status);
     const groups = Object.keys(owners).filter((group) => owners[group] === node);
     requireNone(await host.forecast({ how: "standby", name: node }, groups), worker.job.ignore);
@@ -113,7 +114,8 @@ class Turn {
       await this.vacate();
       const unit = await host.disabledUnit();
       const advice =
-        unit && `, and does not start Systole by itself; run \`systemctl start ${unit}\` there when it is up`;
+        unit &&
+        `, and does not start Systole by itself; run ${advised`systemctl start ${unit}`} there when it is up`;
       return { step: "reboot", withinMs: order.rebootMs, line: `${host.node} reboots${advice ?? ""}` };
     }
     await this.replaceDaemon();

@@ -1,4 +1,5 @@
 // `systole update`: starts, shows, continues and abandons an update. The nodes do the work, so this command may end at any time.
+import { advised } from "@systole/core/command-lines";
 import { secretsIn } from "@systole/core";
 import { withoutSecrets } from "@systole/core/ports";
 import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
@@ -187,7 +188,7 @@ function summaryText(job: Job, order: UpdateOrder, { record }: StatusDocument): 
   ];
   if (record?.modes[node] === "standby")
     lines.push(
-      `${node} is in standby${state === "abandoned" ? `; when it is fit, run \`systole node online ${node}\`` : ""}`,
+      `${node} is in standby${state === "abandoned" ? `; when it is fit, run ${advised`systole node online ${node}`}` : ""}`,
     );
   if (state === "stopped")
     lines.push(

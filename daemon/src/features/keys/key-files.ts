@@ -1,5 +1,6 @@
 // `systole keys new` and `systole keys revoke`: change the key files of this node, and notify the running daemon.
 import { join } from "node:path";
+import { commandLine } from "@systole/core/command-lines";
 import { isNodeName, SecretKey } from "@systole/auth-sealed/keys";
 import { SystoleError } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -62,9 +63,10 @@ export async function newKey(
   const key = SecretKey.generate();
   await directory.writeSecret(name, [key]);
   await directory.writePublic(name, [key.public]);
+  const publicPath = join(directory.path, `${name}.pub`);
   terminal.out.write(`The key of ${name} is ${key.public.id}.
   ${directory.secretPath}  secret; keep it on this node
-  ${join(directory.path, `${name}.pub`)}  for the other nodes: scp ${join(directory.path, `${name}.pub`)} OTHER:${directory.path}/
+  ${publicPath}  for the other nodes: ${commandLine`scp ${publicPath} OTHER:${directory.path}/`}
 `);
   return EXIT_CODES.ok;
 }
@@ -128,7 +130,8 @@ async function revokeOn(
     (await unlessDaemonIsDown(
       askNodes(machine, runDir, "trusted-keys", { ask: "revoke", node: name }, { nodes }),
     ));
-  const advice = (where: string): string => `Run this on ${where} too: systole keys revoke ${name}\n`;
+  const advice = (where: string): string =>
+    `Run this on ${where} too: ${commandLine`systole keys revoke ${name}`}\n`;
   const lines = answers?.map((one) =>
     one.ok ? `${one.node} has revoked it too.\n` : advice(`${one.node} (${sanitize(one.reason)})`),
   );

@@ -1,4 +1,5 @@
 // `systole keys status`: shows which keys seal frames.
+import { advised } from "@systole/core/command-lines";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { sanitize, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
@@ -42,7 +43,8 @@ function formatKeys({ mode, own, peers, revoked }: KeyDocument, output: Output):
   });
   const trusting = peers.flatMap(({ node, trusts }) =>
     trusts.map(
-      (other) => `  ! ${node} still trusts ${other}: run \`systole keys revoke ${other}\` on ${node}\n`,
+      (other) =>
+        `  ! ${node} still trusts ${other}: run ${advised`systole keys revoke ${other}`} on ${node}\n`,
     ),
   );
   return [

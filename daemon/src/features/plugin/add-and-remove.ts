@@ -1,4 +1,5 @@
 // `systole plugin add` and `plugin remove`: change `plugins` of systole.yaml, and apply that. The nodes fetch a new plugin, and replace their daemons in turn.
+import { advised } from "@systole/core/command-lines";
 import { Settings } from "@systole/sdk/daemon";
 import { everyNodeBut, inspectComposition } from "@systole/core";
 import { errorText } from "@systole/core/errors";
@@ -37,7 +38,7 @@ export async function addPlugin(
   return (await loadFileChange()).changeFile(machine, "plugin add", options, terminal, async (change) => {
     if (!machine.files.blocking.exists(file)) throw new Error(`there is no file ${file}`);
     if ((await machine.files.info(file)).isDirectory())
-      throw new Error(`${file} is a directory; \`systole plugin pack ${file}\` makes the file`);
+      throw new Error(`${file} is a directory; ${advised`systole plugin pack ${file}`} makes the file`);
     if ((await machine.files.info(file)).size > MAX_ARCHIVE_BYTES)
       throw new Error(`${file} is larger than ${MAX_ARCHIVE_BYTES / 2 ** 20} MiB`);
     const bytes = await machine.files.read(file);
@@ -124,7 +125,7 @@ export async function removePlugin(
       ),
     );
     if (users.length > 0)
-      throw new Error(`resources need ${name}; run \`systole remove ${users.join(" ")}\` first`);
+      throw new Error(`resources need ${name}; run ${advised`systole remove ${users}`} first`);
     const text = withSettings(change.text, (document) => {
       document.deleteIn(entries.length === 1 ? ["plugins"] : ["plugins", at]);
       exchangeNotifiers(document, all[at]?.provides ?? [], []);

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { dirname, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
+import { advised } from "@systole/core/command-lines";
 import { errorText } from "@systole/core/errors";
 import type { Files } from "@systole/core/files";
 import { packTar, type TarEntry, unpackTar } from "modern-tar";
@@ -89,7 +90,7 @@ const FLUSH_MS = 600_000;
 
 function flushAll(machine: Machine, path: string): void {
   if (machine.processes.outputOf("sync", ["-f", path], FLUSH_MS) === undefined)
-    throw new Error(`\`sync -f ${path}\` has failed; check the disk`);
+    throw new Error(`${advised`sync -f ${path}`} has failed; check the disk`);
 }
 
 /** What the daemon asks for: to pack a folder, or to unpack an archive that it has fetched. */

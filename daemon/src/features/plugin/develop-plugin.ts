@@ -1,5 +1,6 @@
 // `systole plugin dev`: builds a plugin and runs it in a daemon with directories and a cluster of its own, and again after each change.
 import { dirname, join, relative, resolve } from "node:path";
+import { commandLine } from "@systole/core/command-lines";
 import { errorText } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Child, Machine } from "../../kit/machine.js";
@@ -141,7 +142,7 @@ class Sandbox {
     this.daemon = daemon;
     this.say(
       "cyan",
-      `started; for its status: systole status --run-dir ${relative(resolve("."), join(this.storage, "run"))}`,
+      `started; for its status: ${commandLine`systole status --run-dir ${relative(resolve("."), join(this.storage, "run"))}`}`,
     );
     void this.reportEnd(daemon);
   }

@@ -1,6 +1,7 @@
 // `systole plugin new`: creates the package of a new plugin from a template. The package builds and passes its contract tests without changes.
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { commandLine } from "@systole/core/command-lines";
 import { HOST_SDK_VERSION } from "@systole/core";
 import type { Files } from "@systole/core/files";
 import { SystoleError } from "@systole/core/ports";
@@ -52,7 +53,7 @@ export async function newPlugin(
   }
   const shown = relative(resolve("."), directory);
   terminal.out.write(
-    `Wrote ${files.length} files to ${directory}.\nNext: cd ${shown === "" ? "." : shown} && npm install && npm test\n`,
+    `Wrote ${files.length} files to ${directory}.\nNext: ${commandLine`cd ${shown === "" ? "." : shown}`} && npm install && npm test\n`,
   );
   return EXIT_CODES.ok;
 }

@@ -73,12 +73,12 @@ it("shows the agreement, the settings, and both versions of each conflict", asyn
          cluster: shop
         -key: sesame1
         +key: sesame2
-      \`systole record choose "configuration" NODE\` ends it with the version of that node.
+      \`systole record choose configuration NODE\` ends it with the version of that node.
 
     Conflict in mode bravo:
       kept, by bravo, in force: "standby"
       other, by bravo: not set
-      \`systole record choose "mode bravo" NODE\` ends it with the version of that node.
+      \`systole record choose 'mode bravo' NODE\` ends it with the version of that node.
     "
   `);
 });

@@ -1,4 +1,5 @@
 // `systole record` and `systole record choose`.
+import { advised } from "@systole/core/command-lines";
 import { durationText } from "@systole/core/durations";
 import { SystoleError } from "@systole/core/errors";
 import type { RecordConflict } from "@systole/core/ports";
@@ -130,7 +131,7 @@ function conflictLines(setting: string, { kept, other }: RecordConflict): readon
     `  kept, by ${kept.by}, in force: ${keptText}`,
     `  other, by ${other.by}: ${otherText}`,
     ...differences.map((line) => `    ${line}`),
-    `  \`systole record choose "${setting}" NODE\` ends it with the version of that node.`,
+    `  ${advised`systole record choose ${setting} NODE`} ends it with the version of that node.`,
   ];
 }
 

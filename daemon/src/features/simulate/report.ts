@@ -1,4 +1,5 @@
 // Formats the results of `systole simulate` for the terminal.
+import { commandLine } from "@systole/core/command-lines";
 import { durationText } from "@systole/core/durations";
 import type { Happening } from "@systole/sim";
 import { sanitize, paint, type Output } from "../../kit/terminal.js";
@@ -70,7 +71,7 @@ interface SeedAdvice {
 
 function spanWords({ group, lastsMs, fromMs, toMs, seed }: WorstSpan, advice: SeedAdvice): string {
   const when = `from ${durationText(fromMs)} to ${durationText(toMs)} of life ${seed}`;
-  return `${sanitize(group)} for ${durationText(lastsMs)}, ${when}\n    to repeat it: systole simulate --seed ${seed} --lives 1 --verbose${advice.options}\n`;
+  return `${sanitize(group)} for ${durationText(lastsMs)}, ${when}\n    to repeat it: ${commandLine`systole simulate --seed ${seed} --lives 1 --verbose`}${advice.options}\n`;
 }
 
 export function formatFindings(

@@ -1,4 +1,5 @@
 // `systole simulate`: runs this machine's configuration on a virtual clock, with the faults that were asked for or with random ones.
+import { commandLine } from "@systole/core/command-lines";
 import type { ClusterModel } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import type { Clock } from "@systole/core/ports";
@@ -126,11 +127,11 @@ function adviceOf({ haDir, node, insecure, agentsTake, attribute = [] }: Simulat
   readonly options: string;
 } {
   const options = [
-    ...(haDir === SIMULATE_DEFAULTS.haDir ? [] : [`--ha-dir ${haDir}`]),
-    ...(node === undefined ? [] : [`--node ${node}`]),
+    ...(haDir === SIMULATE_DEFAULTS.haDir ? [] : [commandLine`--ha-dir ${haDir}`]),
+    ...(node === undefined ? [] : [commandLine`--node ${node}`]),
     ...(insecure === true ? ["--insecure"] : []),
     ...(agentsTake === SIMULATE_DEFAULTS.agentsTakeSeconds ? [] : [`--agents-take ${agentsTake}`]),
-    ...attribute.map((setting) => `--attribute '${setting}'`),
+    ...attribute.map((setting) => commandLine`--attribute ${setting}`),
   ];
   return { options: options.map((option) => ` ${option}`).join("") };
 }

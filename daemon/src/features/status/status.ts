@@ -1,4 +1,5 @@
 // `systole status`: requests the status from the daemon and prints it.
+import { advised } from "@systole/core/command-lines";
 import { durationText } from "@systole/core/durations";
 import { groupBy } from "../../kit/group-by.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -409,16 +410,16 @@ export function recordLines({ record }: Pick<StatusDocument, "record">): readonl
   if (record === undefined) return [];
   const { disabled = [], wishes, attributes } = record;
   return [
-    ...disabled.map((group) => ended(`${group} is disabled`, `enable ${group}`)),
+    ...disabled.map((group) => ended(`${group} is disabled`, advised`systole enable ${group}`)),
     ...wishes.map(({ kind, group, node, role, forMs }) => {
       const where = kind === "move" ? `is moved to ${node}` : `is banned from ${node}`;
       const until = forMs === undefined ? "" : ` for ${durationText(forMs)}`;
       if (role !== undefined)
         return ended(
           `${group} must not be promoted on ${node}${until}`,
-          `unban ${group} ${node} --promotion`,
+          advised`systole unban ${group} ${node} --promotion`,
         );
-      return ended(`${group} ${where}${until}`, `clear ${group}`);
+      return ended(`${group} ${where}${until}`, advised`systole clear ${group}`);
     }),
     // Most are the agents' own, which an operator should not be invited to delete.
     ...(Object.keys(attributes).length > 0
@@ -428,7 +429,7 @@ export function recordLines({ record }: Pick<StatusDocument, "record">): readonl
 }
 
 function ended(what: string, command: string): string {
-  return `${what}; \`systole ${command}\` ends that`;
+  return `${what}; ${command} ends that`;
 }
 
 // Copies of one group, shown as one row.

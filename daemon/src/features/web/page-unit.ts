@@ -3,6 +3,7 @@
 // The unit has no privileges. Its web.yml, with the key and the hashes, is in a folder that everybody may read, inside one that only root may enter.
 // systemd mounts the inner folder for this unit alone, which so gets a new certificate or password without a restart.
 import { dirname, join, resolve } from "node:path";
+import { commandLine } from "@systole/core/command-lines";
 import type { Files } from "@systole/core/files";
 import { errnoOf, errorText } from "@systole/core/ports";
 import { Systemctl } from "@systole/sdk/node";
@@ -55,8 +56,9 @@ export class PageUnit {
 
   /** What an operator runs where there is no unit. */
   commandLine(web: WebYaml): string {
-    const runDir = this.isOfMachine() ? "" : ` --run-dir ${this.directories.run}`;
-    return `systole web${runDir} --listen :${web.port ?? DEFAULT_PORT} ${optionsOf(web, this.webYml)}`;
+    const runDir = this.isOfMachine() ? "" : ` ${commandLine`--run-dir ${this.directories.run}`}`;
+    const options = optionsOf(web, this.webYml).map(([name, value]) => commandLine`--${name} ${value}`);
+    return `systole web${runDir} --listen :${web.port ?? DEFAULT_PORT} ${options.join(" ")}`;
   }
 
   /** Restarts the unit if its options have changed. With `starts` it is also started if somebody has stopped it. */
@@ -69,9 +71,10 @@ export class PageUnit {
     const groups = sockets.flatMap(
       (path) => orUndefined(() => this.machine.files.blocking.info(path))?.gid ?? [],
     );
+    const options = optionsOf(web, join(this.outer, "web.yml")).map(([name, value]) => `--${name} ${value}`);
     const text = `# Written by the daemon, from the key web of systole.yaml.
 [Service]
-Environment=LISTEN=:${web.port ?? DEFAULT_PORT} "OPTIONS=${optionsOf(web, join(this.outer, "web.yml"))}"
+Environment=LISTEN=:${web.port ?? DEFAULT_PORT} "OPTIONS=${options.join(" ")}"
 BindReadOnlyPaths=${dirname(this.webYml)}:${this.outer}
 SupplementaryGroups=
 SupplementaryGroups=${groups.join(" ")}
@@ -118,11 +121,9 @@ export function operatorsOf({ users }: WebYaml): readonly string[] {
   return Object.keys(users).filter((name) => users[name]?.actions === true);
 }
 
-function optionsOf(web: WebYaml, webYml: string): string {
-  const operators = operatorsOf(web).map((name) => `--operator ${name}`);
-  return [`--web-config ${webYml}`, ...operators, ...(web.probes ?? []).map((url) => `--probe ${url}`)].join(
-    " ",
-  );
+function optionsOf(web: WebYaml, webYml: string): readonly (readonly [name: string, value: string])[] {
+  const operators = operatorsOf(web).map((name) => ["operator", name] as const);
+  return [["web-config", webYml], ...operators, ...(web.probes ?? []).map((url) => ["probe", url] as const)];
 }
 
 export function readNamedFile(files: Files, path: string): Promise<string> {

@@ -1,6 +1,7 @@
 // `systole witness init`: makes this machine a witness, and prints what a node needs to use it.
 import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
+import { advised, commandLine } from "@systole/core/command-lines";
 import { errorText } from "@systole/core/errors";
 import type { Files } from "@systole/core/files";
 import { Systemctl } from "@systole/sdk/node";
@@ -48,7 +49,7 @@ export async function initWitness(
   if ((options.secretFile ?? options.store ?? options.tlsCert ?? options.tlsKey) !== undefined)
     return usageError(
       terminal,
-      `init takes only --listen; set other options with \`systemctl edit ${UNIT}\``,
+      `init takes only --listen; set other options with ${advised`systemctl edit ${UNIT}`}`,
     );
   try {
     if (systemctl === undefined)
@@ -72,7 +73,7 @@ export async function initWitness(
     const reason = `The witness listens on ${listen}.`;
     const json = JSON.stringify({ ok: true, changed: isNew || isChanged, reason, url, key });
     const text = `${reason} On one node of ${cluster}, run this and enter the key:
-  systole witness add ${url} --cluster ${cluster}
+  ${commandLine`systole witness add ${url} --cluster ${cluster}`}
 The key, which is secret: ${key}`;
     terminal.out.write(`${options.json === true ? json : text}\n`);
     return EXIT_CODES.ok;
@@ -98,7 +99,8 @@ async function untilAnswering(machine: Machine, url: string, cluster: string, ke
   for (const signal = timeLimit(machine.clock, START_MS); ; await pause(machine.clock, 200)) {
     const failure = await greet(machine, { url, cluster, key }, signal).then(() => undefined, errorText);
     if (failure === undefined) return;
-    if (signal.aborted) throw new Error(`nothing answers at ${url}; \`journalctl -u ${UNIT}\` shows why`);
+    if (signal.aborted)
+      throw new Error(`nothing answers at ${url}; ${advised`journalctl -u ${UNIT}`} shows why`);
   }
 }
 

@@ -1,5 +1,6 @@
 // `systole witness function`: writes the witness as a folder for the tool of a cloud, and prints the commands that follow.
 import { randomBytes } from "node:crypto";
+import { commandLine } from "@systole/core/command-lines";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { writeFunctionFolder } from "../../kit/function-folder.js";
 import type { Machine } from "../../kit/machine.js";
@@ -23,7 +24,7 @@ export async function writeWitnessFunction(
   terminal.out
     .write(`The witness and its new secret are in ${sanitize(directory)}. There, deploy it, which prints its URL, and make the key of your cluster:
   ${DEPLOY[host]}
-  systole witness key CLUSTER --secret-file ${SECRET_FILE}
+  ${commandLine`systole witness key CLUSTER --secret-file ${SECRET_FILE}`}
 Then run this on one node, and enter the key:
   systole witness add URL --cluster CLUSTER
 `);

@@ -1,5 +1,6 @@
 // The keys of systole.yaml that belong to features. Each has the same name in the model. All nodes agree on its value, which may change while they run.
 import { dirname, basename } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import type { GenericIssue } from "valibot";
 import type { NeededFile } from "@systole/sdk/daemon";
 import type { ClusterModel } from "@systole/core";
@@ -94,7 +95,7 @@ export function checkFiles(
       place(...at),
       "yaml.program-missing",
       exists
-        ? `${path} is not executable, so ${matters}; run: chmod +x ${path}`
+        ? `${path} is not executable, so ${matters}; run ${advised`chmod +x ${path}`}`
         : `this machine has no ${isProgram ? "program" : "file"} ${path}, so ${matters}; ${advice}`,
     );
   }

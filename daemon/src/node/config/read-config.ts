@@ -1,6 +1,7 @@
 // Reads the configuration in a directory, and returns the model of the cluster and every problem. There are two formats: heartbeat's three files, to
 // which systole.yaml may add settings, and systole.yaml alone. Both are converted to the same settings, which are then checked.
 import { basename, resolve } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import type { ClusterModel } from "@systole/core";
 import type { Files } from "@systole/core/files";
 import type { MembershipTimings } from "@systole/core/ports";
@@ -480,7 +481,7 @@ function guardSecrets(machine: Machine, { systoleYaml, systoleYamlFile }: Readin
   if (names.some((name) => shownName(name) !== name)) files.add(written.resourcesFile);
   for (const file of files) {
     if (((orUndefined(() => machine.files.blocking.info(file.path).mode) ?? 0) & 0o004) === 0) continue;
-    const message = `this file has a secret, and is readable by every user; run \`chmod o-r ${file.path}\``;
+    const message = `this file has a secret, and is readable by every user; run ${advised`chmod o-r ${file.path}`}`;
     file.check((found) => found.warning(WHOLE_FILE, "file.secret-readable", message));
   }
 }

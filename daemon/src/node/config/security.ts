@@ -1,5 +1,6 @@
 // Checks that this node can communicate securely: its keys exist and are protected, and crc is not used by accident.
 import { join } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import type { Files } from "@systole/core/files";
 import { SystoleError } from "@systole/core/ports";
 import { keysAt } from "../../kit/stored.js";
@@ -62,7 +63,7 @@ export function checkSealing(
   for (const node of missing) {
     const advice = `copy ${node}.pub from ${node} to ${choice.directory}`;
     if (known.revoked.some((one) => one.node === node)) {
-      const message = `the key of ${node} is revoked, so this node does not hear it; delete the node, or let it join with \`systole node replace ${node}\``;
+      const message = `the key of ${node} is revoked, so this node does not hear it; delete the node, or let it join with ${advised`systole node replace ${node}`}`;
       problems.warning(at, "keys.missing", message);
     } else if (choice.mode === "receive-only")
       problems.warning(
@@ -144,7 +145,7 @@ export function checkReaders(
   for (const key of ["readers", "operators"] as const) {
     const group = security?.[key];
     if (group === undefined || facts.groupId(group) !== undefined) continue;
-    const message = `this machine has no group ${group}; create it with \`groupadd ${group}\`, or delete the line`;
+    const message = `this machine has no group ${group}; create it with ${advised`groupadd ${group}`}, or delete the line`;
     problems.error(place("security", key), "yaml.group-unknown", message);
   }
   if (security?.operators === undefined || security.readers !== undefined) return;

@@ -1,6 +1,7 @@
 // Reads the keys that sign messages, from authkeys or from the places that `authentication` in systole.yaml names. Problems never quote authkeys,
 // because any word of a mistyped line may be a key.
 import { isAbsolute, join } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import type { Files } from "@systole/core/files";
 import { SystoleError } from "@systole/core/ports";
 import {
@@ -153,10 +154,10 @@ export function checkAuthKeysMode(mode: number, file: string): Parsed<undefined>
   const problems = new Problems(file);
   const octal = (mode & 0o777).toString(8).padStart(4, "0");
   if ((mode & 0o044) !== 0) {
-    const message = `other users can read the keys (mode ${octal}); run \`chmod 600 ${file}\``;
+    const message = `other users can read the keys (mode ${octal}); run ${advised`chmod 600 ${file}`}`;
     problems.error(WHOLE_FILE, "authkeys.readable-by-others", message);
   } else if ((mode & 0o022) !== 0) {
-    const message = `other users can replace the keys (mode ${octal}); run \`chmod 600 ${file}\``;
+    const message = `other users can replace the keys (mode ${octal}); run ${advised`chmod 600 ${file}`}`;
     problems.warning(WHOLE_FILE, "authkeys.writable-by-others", message);
   }
   return { value: undefined, problems: problems.found };

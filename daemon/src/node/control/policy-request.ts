@@ -1,4 +1,5 @@
 // Converts operations of the control socket into requests to the policy.
+import { advised } from "@systole/core/command-lines";
 import type { GroupView, OperatorRequest, RecordChange } from "@systole/core/ports";
 import { definedFields } from "../../kit/defined-fields.js";
 import type { ClusterStatus } from "../status/status-document.js";
@@ -106,7 +107,7 @@ function ownerOf(name: string, groups: readonly GroupView[], verb: string): stri
   if (owner !== undefined && owners.length === 1) return owner;
   const where = owners.join(", ") || "no node";
   return {
-    refused: `${name} ${verb} on ${where}, so name the node to keep it off: \`systole ban ${name} NODE\``,
+    refused: `${name} ${verb} on ${where}, so name the node to keep it off: ${advised`systole ban ${name} NODE`}`,
   };
 }
 

@@ -1,4 +1,5 @@
 // What requests of operators mean for the primary of a replicated resource. Placement knows only whether a copy may be promoted, not why.
+import { advised } from "@systole/core/command-lines";
 import type { OperatorRequest, RecordedWish } from "@systole/core/ports";
 import { obstacleOn, replicationBehind, successorsOf, whyUnfit } from "../status/replication.js";
 import type { Replication } from "../status/replication-schema.js";
@@ -73,5 +74,5 @@ function whyNoSuccessor(replication: Replication, { policy }: Known): string | u
     .map((copy) =>
       copy.mayLead ? `an operator has banned the copy on ${copy.node}` : whyUnfit(group, copy),
     );
-  return `no standby can take ${group} over from ${primary} now: ${reasons.join("; ")}; to stop it all the same, run \`systole disable ${group}\``;
+  return `no standby can take ${group} over from ${primary} now: ${reasons.join("; ")}; to stop it all the same, run ${advised`systole disable ${group}`}`;
 }

@@ -1,4 +1,5 @@
 // Fetches the journals of all nodes through the daemon of this machine. Users of the readers' socket may do so too.
+import { advised } from "@systole/core/command-lines";
 import { SystoleError } from "@systole/core/errors";
 import type { Machine } from "../../kit/machine.js";
 import { DEFAULT_STATE_DIRECTORY, type OneNode, DEFAULT_RUN_DIRECTORY } from "../../kit/options.js";
@@ -78,7 +79,7 @@ export async function clusterJournals(
   const found = answers.flatMap((answer) => (answer.ok ? { node: answer.node, ...answer.value } : []));
   const cut = found
     .filter(({ isCut }) => isCut && query.characters === undefined)
-    .map(({ node }) => `older events of ${node} are left out; \`--node ${node}\` reads them`);
+    .map(({ node }) => `older events of ${node} are left out; ${advised`--node ${node}`} reads them`);
   return {
     journals: found.map(({ entries }) => entries),
     afterSeq: { ...query.afterSeq, ...Object.fromEntries(found.map(({ node, lastSeq }) => [node, lastSeq])) },

@@ -1,6 +1,7 @@
 // Keys in heartbeat's authkeys are often short enough to be guessed from recorded frames. Whoever has such a key can send a node other keys, so these
 // prove no more than it does, also after sealing or a rotation. A file records that, because the short key may be gone by then.
 import { join } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import type { Files } from "@systole/core/files";
 import { readConfigFile } from "../config/config-file.js";
 import { parseAuthKeys } from "../config/signing-keys.js";
@@ -35,5 +36,5 @@ export function distrustOfPeers(
   const condition = isSealed()
     ? "nobody has misused the short key under which its keys were exchanged"
     : "the cluster's key is long and secret";
-  return `If ${condition}, allow it with \`touch ${permission}\` on each node`;
+  return `If ${condition}, allow it with ${advised`touch ${permission}`} on each node`;
 }

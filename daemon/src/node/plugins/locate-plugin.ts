@@ -1,6 +1,7 @@
 // Finds the package of a plugin, and reads its package.json. Only directories that the configuration or the daemon names are searched.
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { advised } from "@systole/core/command-lines";
 import type { PluginOrigin } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import type { Files } from "@systole/core/files";
@@ -50,7 +51,7 @@ export function locatePlugin(machine: Machine, { specifier, directory, digest }:
   if (found !== undefined) return at(machine.files, found);
   return {
     ok: false,
-    reason: `it is not in node_modules of ${roots.join(" or ")}; run \`npm install ${specifier}\` in one of these directories`,
+    reason: `it is not in node_modules of ${roots.join(" or ")}; run ${advised`npm install ${specifier}`} in one of these directories`,
   };
 }
 

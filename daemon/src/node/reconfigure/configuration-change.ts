@@ -1,5 +1,6 @@
 // The difference between the running configuration and another one: what `examine` finds out, and which changes need a restart of the daemon.
 import { dirname, join } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import {
   isSameData,
   obstaclesBetween,
@@ -213,7 +214,7 @@ export function obstaclesInCluster(
       "change.needs-restart",
       living.some((node) => node.name === name && node.state === "init")
         ? `this node has just started, and does not know yet whether ${name} runs; try again in half a minute`
-        : `${name} is not in the new configuration, but its daemon runs; run \`systole node delete ${name}\`, which stops and deletes it`,
+        : `${name} is not in the new configuration, but its daemon runs; run ${advised`systole node delete ${name}`}, which stops and deletes it`,
     );
   const [was, is] = [running.arbiter, model.arbiter];
   const swapsRole = model.nodes.includes(was?.name ?? "") || running.nodes.includes(is?.name ?? "");

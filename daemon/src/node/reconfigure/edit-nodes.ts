@@ -1,4 +1,5 @@
 // `systole node add` and `systole node delete` on a running cluster: changes the cluster and the systole.yaml that all nodes agree on.
+import { advised } from "@systole/core/command-lines";
 import { namesOfMembers } from "@systole/core";
 import {
   textField,
@@ -337,7 +338,7 @@ export class NodeEdits {
     const [name = "NODE"] = Object.keys(nodes.add ?? {});
     return {
       ok: false,
-      reason: `unicast needs the address of ${name}; run \`systole node add ${name}=ADDRESS\` (${sentenceOf(lacking)})`,
+      reason: `unicast needs the address of ${name}; run ${advised`systole node add ${name}=ADDRESS`} (${sentenceOf(lacking)})`,
     };
   }
 

@@ -1,4 +1,5 @@
 // Alerts: problems that need an operator, the worst first, each with advice. `systole status` begins with them; `--check` derives its exit code from them.
+import { advised } from "@systole/core/command-lines";
 import { groupBy } from "../../kit/group-by.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { declarationOf, isProblem, newAlert } from "../problems/problems.js";
@@ -82,7 +83,7 @@ function ownAlerts(status: Situation): readonly Alert[] {
 function wayToQuorum({ nodes, agreement }: Situation): string | undefined {
   const missing = nodes.flatMap(({ name, kind, state }) => (kind !== "ping" && state === "dead" ? name : []));
   if (agreement?.by !== "consensus" || missing.length === 0) return undefined;
-  return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run \`systole node delete ${missing.join(" ")} --force\``;
+  return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run ${advised`systole node delete ${missing} --force`}`;
 }
 
 /** Places with the same reason share one alert, because state and journal are usually on one disk. */

@@ -1,5 +1,6 @@
 // Converts the members of a Pacemaker cluster, with the links, times and votes of corosync.conf.
 import { isIP } from "node:net";
+import { advised } from "@systole/sdk";
 import type { Conversion, SourceFile } from "@systole/sdk/daemon";
 import { addressKeys, unlessEmpty, type Draft } from "../draft.js";
 import { linesOf, numberIn, parseBlocks, rootOf, splitAt, Unreadable, type Statement } from "../statement.js";
@@ -109,7 +110,7 @@ function nodesOfCib(
         attributes
           .get(state)
           ?.report(
-            `This node will run groups. To prevent that, run \`systole node ${state} ${name}\` after the start.`,
+            `This node will run groups. To prevent that, run ${advised`systole node ${state} ${name}`} after the start.`,
           );
     for (const pair of attributes.sets.flatMap(({ children }) => children))
       if (isState(pair.key)) pair.report(AGENT_STATE);

@@ -1,5 +1,5 @@
 // Converts SBD: its settings file, Pacemaker's properties for the watchdog, and the resources that stand for the disk and for the watchdog.
-import { parseDuration } from "@systole/sdk";
+import { advised, parseDuration } from "@systole/sdk";
 import type { SourceFile } from "@systole/sdk/daemon";
 import type { Mapping } from "../draft.js";
 import { linesOf, numberIn, rootOf, wordsOf, type AdviceTable, type Statement } from "../statement.js";
@@ -144,7 +144,7 @@ function disksOf(resources: readonly Primitive[], { sbd, draft }: PacemakerFiles
   draft.todo(
     disks === undefined
       ? `The disk of SBD is unknown, so no node can be fenced. Convert again with /etc/sysconfig/sbd or /etc/default/sbd as a further file, or replace ${UNKNOWN_DISK}.`
-      : `SBD took the watchdog's timeout from the disk, and Systole takes it from \`fencing.watchdog-timeout\`. Compare it with \`sbd -d ${disks[0]} dump\`: multipath and iSCSI need a long one (docs/watchdog.md#with-a-shared-disk).`,
+      : `SBD took the watchdog's timeout from the disk, and Systole takes it from \`fencing.watchdog-timeout\`. Compare it with ${advised`sbd -d ${disks[0]} dump`}: multipath and iSCSI need a long one (docs/watchdog.md#with-a-shared-disk).`,
   );
   return disks ?? [UNKNOWN_DISK];
 }

@@ -1,4 +1,5 @@
 // Follows the dependencies of a unit: what starts it at boot, and what it is ordered after.
+import { advised } from "@systole/core/ports";
 import { type Systemctl, wordsOf } from "./systemctl.js";
 
 const BOOT = /^(default|graphical|multi-user|basic|sysinit|sockets|timers|paths|local-fs|remote-fs)\.target$/;
@@ -16,8 +17,8 @@ export async function bootAdvice(
   if (/\.(mount|automount|swap)$/.test(last))
     return `give ${last} the option noauto in /etc/fstab, or disable it`;
   return last === unit
-    ? `run \`systemctl disable ${unit}\``
-    : `run \`systemctl disable ${last}\`, which starts it`;
+    ? `run ${advised`systemctl disable ${unit}`}`
+    : `run ${advised`systemctl disable ${last}`}, which starts it`;
 }
 
 /** The line of the unit that orders it after `service`, such as `After=multi-user.target`. Undefined: it has none. */

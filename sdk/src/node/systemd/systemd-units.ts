@@ -2,6 +2,7 @@
 import { readlinkSync } from "node:fs";
 import { hasSystemd } from "@systole/core/systemd";
 import {
+  advised,
   type AgentAction,
   type Clock,
   type Logger,
@@ -93,7 +94,7 @@ export class SystemdUnits {
     if (signal.aborted)
       return failed("timeout", `${name} was not started in time; its package may be being installed`);
     if (before.value[0].UnitFileState === "enabled") {
-      const advice = `run systemctl disable ${name}, because the cluster starts it`;
+      const advice = `run ${advised`systemctl disable ${name}`}, because the cluster starts it`;
       this.log.warn("systemd.enabled-at-boot", { unit: name, advice });
     }
     // The cluster has its own limit for restarts, and planned moves are no failures. This clears systemd's count of starts.
@@ -125,7 +126,10 @@ export class SystemdUnits {
     if (!after.ok) return after.answer;
     const left = after.value.find(hasSurvivors)?.Id;
     if (left !== undefined)
-      return failed("error", `processes of ${left} have survived its stop: see systemctl status ${left}`);
+      return failed(
+        "error",
+        `processes of ${left} have survived its stop: see ${advised`systemctl status ${left}`}`,
+      );
     const states = after.value.map(stateOf);
     if (states.includes("running") || order.result.exitCode !== 0)
       return failed("error", failureReason("stop", order.result, after.value));

@@ -1,5 +1,5 @@
 // Reads the state of a unit together with the services that it stands for, and judges it as a resource.
-import type { OperationResult, ResourceState } from "@systole/core/ports";
+import { advised, type OperationResult, type ResourceState } from "@systole/core/ports";
 import { type Answered, type Systemctl, wordsOf } from "./systemctl.js";
 
 const PROPERTIES = [
@@ -97,7 +97,7 @@ export function stateOf(unit: Unit): ResourceState {
 export function resultOf(units: UnitWithParts): Extract<OperationResult, { ok: true }> {
   if (units.every((unit) => stateOf(unit) === "stopped")) return { ok: true, state: "stopped" };
   const exited = units.find(({ Result }) => Result === "exit-code");
-  const advice = exited === undefined ? "" : `; see journalctl -u ${exited.Id}`;
+  const advice = exited === undefined ? "" : `; see ${advised`journalctl -u ${exited.Id}`}`;
   if (units.some((unit) => stateOf(unit) !== "running"))
     return { ok: true, state: "failed", reason: units.map(stateText).join(", and ") + advice };
   const pid = units.map(({ MainPID }) => Number(MainPID)).find((one) => one > 0);
@@ -133,8 +133,8 @@ export function loadProblem(name: string, { LoadState, LoadError }: Unit): strin
     case "not-found":
       return `there is no unit ${name}: install its package, or see systemctl list-unit-files`;
     case "masked":
-      return `${name} is masked: run systemctl unmask ${name}`;
+      return `${name} is masked: run ${advised`systemctl unmask ${name}`}`;
     default:
-      return `${name} cannot be loaded (${LoadState}${LoadError === "" ? "" : `: ${LoadError}`}): see systemctl status ${name}`;
+      return `${name} cannot be loaded (${LoadState}${LoadError === "" ? "" : `: ${LoadError}`}): see ${advised`systemctl status ${name}`}`;
   }
 }

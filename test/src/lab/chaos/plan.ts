@@ -143,7 +143,7 @@ function possibleCommands(
     [
       settings["move web"] === node
         ? { line: "clear web", sets: { "move web": false } }
-        : { line: `move web ${node}`, sets: { "move web": node } },
+        : { line: `move web ${node} --for 12h`, sets: { "move web": node } },
     ],
     [apply()],
     [apply(), apply()],

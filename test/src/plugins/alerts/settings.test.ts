@@ -112,7 +112,7 @@ describe("alerts in systole.yaml", () => {
       {
         severity: "warning",
         line: 2,
-        message: `${present} is not executable, so its alerts fail; run: chmod +x ${present}`,
+        message: `${present} is not executable, so its alerts fail; run \`chmod +x ${present}\``,
       },
       { severity: "warning", line: 3, message: expect.stringContaining("no program /nowhere/alert.sh") },
       { severity: "warning", line: 4, message: expect.stringContaining(`no program ${SENDMAIL}`) },
