@@ -3,7 +3,7 @@
 /** A list stands for several words, and undefined for none. */
 export type CommandValue = string | number | undefined | readonly string[];
 
-/** A tag for templates that quotes each value for a POSIX shell: ``commandLine`systole clear ${group}` ``. */
+/** A tag for templates that quotes each value for a POSIX shell, as in ``commandLine`systole clear ${group}` ``. */
 export function commandLine(texts: readonly string[], ...values: readonly CommandValue[]): string {
   const words: Word[] = [];
   let isInWord = false;

@@ -1,5 +1,4 @@
 // Which machine at the provider each node is.
-import { httpFetch } from "@systole/core/http";
 import {
   type Attributes,
   type Clock,
@@ -10,6 +9,7 @@ import {
   type Startable,
   timeLimit,
 } from "@systole/core/ports";
+import { loadHttp } from "./rest.js";
 
 export interface Machines {
   nodes(): readonly string[];
@@ -142,6 +142,7 @@ export async function metadataAt(
       "unavailable",
       `the metadata service at ${new URL(url).host} ${why}; is this a machine of that cloud?`,
     );
+  const { httpFetch } = await loadHttp();
   const response = await httpFetch(url, { ...init, signal: timeLimit(METADATA_MS, signal) }).catch(
     (error: unknown) => {
       throw unavailable(`does not answer (${errorText(error)})`);

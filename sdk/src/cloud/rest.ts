@@ -1,5 +1,4 @@
 // Calls the REST API of a cloud provider, and repeats a call after a temporary error. So every call must be safe to repeat.
-import { httpFetch } from "@systole/core/http";
 import {
   type Clock,
   CloudError,
@@ -57,6 +56,7 @@ export class Rest {
       authorization: `Bearer ${await token()}`,
       ...(body !== undefined && { "content-type": "application/json" }),
     };
+    const { httpFetch } = await loadHttp();
     try {
       const response = await httpFetch(`${base.replace(/\/$/, "")}${path}`, {
         method,
@@ -82,3 +82,6 @@ export class Rest {
     }
   }
 }
+
+/** Every daemon loads this folder, but only one in a cloud makes calls. */
+export const loadHttp = (): Promise<typeof import("@systole/core/http")> => import("@systole/core/http");

@@ -233,7 +233,7 @@ export function wouldLeave(
   { group, node }: { readonly group: string; readonly node: string },
   earlier: PlacementState["promotion"],
 ): boolean {
-  const nodes = state.nodes.map(({ onlineSinceMs: _, ...undelayed }) => undelayed);
+  const nodes = state.nodes.map((one) => ({ ...one, onlineSinceMs: -Infinity }));
   const rated = state.promotion.filter(({ score }) => score >= 0);
   const unrated = earlier.filter(
     (one) => !rated.some((now) => now.group === one.group && now.node === one.node),

@@ -1,8 +1,8 @@
 // Runs an example plugin with `serve` and calls it without a network, for the tests of functions.
-import { HttpClient } from "@systole/core/http-client";
 import { attemptCall, type Call } from "@systole/core/http";
 import { Logger, Notifier, ResourceAgent, type Plugin } from "@systole/core/ports";
 import { vi } from "vitest";
+import { HttpClient } from "../node.js";
 import { definePlugin } from "../../define-plugin.js";
 import type { WithoutTime } from "../function-client.js";
 import { FUNCTION_PURPOSE } from "../function-protocol.js";
