@@ -66,7 +66,8 @@ function moved(
   successorOf: Successor,
 ): RecordChange | Refusal {
   const meant = viewsOf(group, groups);
-  const name = meant[0]?.copyOf ?? meant[0]?.key ?? group;
+  // A resource of several groups stands for the last, as in `groupNames`.
+  const { key = group, copyOf: name = key, owner } = meant.at(-1) ?? {};
   const moveTo = (node: string): RecordChange => ({
     kind: "wish",
     wish: { kind: "move", group: name, node, ...(forMs !== undefined && { forMs }) },
@@ -81,10 +82,9 @@ function moved(
       : `${advised`systole ban ${group} NODE`} keeps it from one`;
     return { refused: `${group} runs on many nodes; ${advice}` };
   }
-  const node = meant[0]?.owner;
-  if (node === undefined)
+  if (owner === undefined)
     return { refused: `${group} runs nowhere, so it cannot be moved away; name a node` };
-  const next = successorOf(name, node);
+  const next = successorOf(name, owner);
   return typeof next === "string" ? moveTo(next) : next;
 }
 
