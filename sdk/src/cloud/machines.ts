@@ -9,6 +9,7 @@ import {
   type Startable,
   timeLimit,
 } from "@systole/core/ports";
+import { loadHttp } from "./rest.js";
 
 export interface Machines {
   nodes(): readonly string[];
@@ -141,7 +142,8 @@ export async function metadataAt(
       "unavailable",
       `the metadata service at ${new URL(url).host} ${why}; is this a machine of that cloud?`,
     );
-  const response = await fetch(url, { ...init, signal: timeLimit(METADATA_MS, signal) }).catch(
+  const { httpFetch } = await loadHttp();
+  const response = await httpFetch(url, { ...init, signal: timeLimit(METADATA_MS, signal) }).catch(
     (error: unknown) => {
       throw unavailable(`does not answer (${errorText(error)})`);
     },

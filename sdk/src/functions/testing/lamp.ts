@@ -2,6 +2,7 @@
 import { attemptCall, type Call } from "@systole/core/http";
 import { Logger, Notifier, ResourceAgent, type Plugin } from "@systole/core/ports";
 import { vi } from "vitest";
+import { HttpClient } from "../node.js";
 import { definePlugin } from "../../define-plugin.js";
 import type { WithoutTime } from "../function-client.js";
 import { FUNCTION_PURPOSE } from "../function-protocol.js";
@@ -32,7 +33,7 @@ export function setUp(): void {
 
 export function tearDown(): void {
   vi.restoreAllMocks();
-  vi.unstubAllGlobals();
+  vi.restoreAllMocks();
   vi.unstubAllEnvs();
 }
 
@@ -80,7 +81,7 @@ export function serveFunction(
   env: object = KEYS,
 ): ServedFunction {
   const served = serve(plugin, options);
-  vi.stubGlobal("fetch", (url: string, init: RequestInit) =>
+  vi.spyOn(HttpClient.prototype, "fetch").mockImplementation((url, init = {}) =>
     served.fetch(new Request(url, init), { ...env }),
   );
   return served;
