@@ -1,6 +1,6 @@
 // Takes a database into a cluster, and gives it back.
 import { dirname, join } from "node:path";
-import { type Admission, errorText, type Release, type ServiceProposal } from "@systole/sdk";
+import { advised, type Admission, errorText, type Release, type ServiceProposal } from "@systole/sdk";
 import { everyProcess } from "@systole/sdk/node";
 import { removeAccess } from "./access.js";
 import { Account, isRoot, nameOfUser, ofProcess, userOf } from "./account.js";
@@ -69,7 +69,7 @@ export async function propose(
   const notes = [
     `The database in ${data} stays as it is, and becomes the primary. PostgreSQL is restarted once, and only Systole starts it from now on.`,
     `It gets the roles ${AGENT_ROLE} and ${REPLICATION_ROLE}, which only the nodes can use. It listens where it does now, and on its node's address and its VIPs, with TLS. Which clients may connect is still up to ${await configured(here, "hba_file", signal)}.`,
-    ...(unit === undefined ? [] : [`Run \`systemctl disable ${unit}\` on each machine.`]),
+    ...(unit === undefined ? [] : [`Run ${advised`systemctl disable ${unit}`} on each machine.`]),
     ...(parameters["cluster"] === undefined
       ? [
           `The variables that its libraries and archiving tools use are kept in ${environmentFile(here.paths)}.`,

@@ -45,12 +45,12 @@ it.each([2, 3])(
     await expectBack();
     open();
 
-    listenOn(bravo, [8080]);
+    listenOn(bravo, []);
     expect(await alpha.systole("move web bravo")).toMatchObject(refusal("does not listen on 80/tcp, 81/tcp"));
     await expectBack();
 
-    // It stays on a node that lacks only one of its ports.
-    listenOn(bravo, [80]);
+    // It stays on a node on which it has other ports.
+    listenOn(bravo, [82]);
     await alpha.must("move web bravo");
     await alpha.must("add --group other --address 192.0.2.29");
     await cluster.pass(70_000);

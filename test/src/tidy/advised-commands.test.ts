@@ -3,21 +3,6 @@ import ts from "typescript";
 import { expect, it } from "vitest";
 import { files, type RepositoryFile } from "./repository.js";
 
-// NOT CONVERTED YET: delete this list, and its filter below.
-const NOT_CONVERTED = [
-  "core/src/engine/forecast/",
-  "core/src/engine/replication/",
-  "core/src/runtime/replication/",
-  "daemon/src/features/init/",
-  "daemon/src/features/nodes/",
-  "daemon/src/features/operate/cost.ts",
-  "daemon/src/features/reachability/",
-  "daemon/src/features/replicas/",
-  "daemon/src/features/resources/",
-  "daemon/src/features/sync/",
-  "plugins/agent-postgresql/",
-];
-
 const PROGRAMS = "systole|systemctl|journalctl|chmod|chown|touch|scp|cd|ip link|ip address";
 /** The end of a text, if that is within a command: after a backtick, after words that introduce one, or on an indented line. */
 const OPEN_COMMAND = new RegExp(`(?:[\`"]|: |\\b(?:run|see) |(?:^|\\n) +)(?:${PROGRAMS}) [^\`";,\\n]*$`);
@@ -65,7 +50,6 @@ it("no advised command has a value that is not quoted", () => {
   const shipped = files
     .filter(({ path }) => /^(core|sdk|witness|daemon|plugins)\/.*\.tsx?$/.test(path))
     .filter(({ path }) => !/\.test\.ts$|\/test(kit|ing)\//.test(path))
-    .filter(({ text }) => new RegExp(`\\b(?:${PROGRAMS}) `).test(text))
-    .filter(({ path }) => !NOT_CONVERTED.some((start) => path.startsWith(start)));
+    .filter(({ text }) => new RegExp(`\\b(?:${PROGRAMS}) `).test(text));
   expect(shipped.flatMap(unquotedIn)).toEqual([]);
 });

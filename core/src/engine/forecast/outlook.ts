@@ -1,5 +1,5 @@
 // The terms of a forecast: the losses that it supposes, and what it says about each group.
-import type { ClusterRecord } from "../../ports/index.js";
+import { advised, type ClusterRecord } from "../../ports/index.js";
 import type { Work } from "../rules/allocation.js";
 
 /** `name`: of a node, or of a witness that is lost. `lost` also stands for a machine that is frozen, and for a daemon that has died. */
@@ -59,5 +59,5 @@ export function failedOn(node: string): Outlook {
 /** An operator may take the last node from a group. But it is refused if only a fault keeps the others from serving, which the operator may not know of. */
 export function refusalOf(group: string, outlook: Outlook | undefined): string | undefined {
   if (outlook?.hindrance?.cause !== "obstacle") return undefined;
-  return `no other node can serve ${group} now: ${outlook.hindrance.why}; to stop it all the same, run \`systole disable ${group}\``;
+  return `no other node can serve ${group} now: ${outlook.hindrance.why}; to stop it all the same, run ${advised`systole disable ${group}`}`;
 }

@@ -1,6 +1,7 @@
 // `systole init` with other nodes: writes a configuration and a shared key that the operator copies to them, and checks both as `systole check` does.
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
+import { commandLine } from "@systole/core/command-lines";
 import { SystoleError } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
@@ -69,10 +70,11 @@ function nextSteps(machine: Machine, haDir: string, { nodes }: Answers): string 
     machine.systemd.isRunning() && machine.installation.runtime.path.startsWith("/usr/lib/systole/")
       ? "systemctl enable --now systole"
       : "systole run";
-  const start = haDir === DEFAULT_HA_DIRECTORY ? usual : `systole run --ha-dir ${haDir}`;
-  const files = `${join(haDir, "systole.yaml")} ${join(haDir, KEY_FILE)}`;
+  const start = haDir === DEFAULT_HA_DIRECTORY ? usual : commandLine`systole run --ha-dir ${haDir}`;
+  const files = [join(haDir, "systole.yaml"), join(haDir, KEY_FILE)];
   const copies = others.map(
-    (name) => `  ssh root@${name} mkdir -p ${haDir}\n  scp -p ${files} root@${name}:${haDir}/\n`,
+    (name) =>
+      `  ${commandLine`ssh root@${name} mkdir -p ${commandLine`${haDir}`}`}\n  ${commandLine`scp -p ${files} root@${name}:${haDir}/`}\n`,
   );
   return `
 Next: install Systole on ${others.join(" and ")} too, copy both files there, and start the daemon on each node:

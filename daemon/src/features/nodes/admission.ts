@@ -2,6 +2,7 @@
 // end. Whatever fails in between is withdrawn, if need be by the next daemon of this node. The new daemon takes no peer for dead before it has heard all,
 // because behind a firewall it would serve after `initdead`.
 import { join } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import { isNodeName } from "@systole/auth-sealed/keys";
 import { specOf } from "@systole/core";
 import { flushDirectory } from "@systole/core/files";
@@ -175,7 +176,7 @@ export class Admission {
       }
     } catch (error) {
       throw new Error(
-        `the join of ${node} is not undone yet (${errorText(error)}); the next join tries again, or run \`systole node delete ${node}\``,
+        `the join of ${node} is not undone yet (${errorText(error)}); the next join tries again, or run ${advised`systole node delete ${node}`}`,
         { cause: error },
       );
     }
@@ -240,7 +241,7 @@ export class Admission {
       );
     if (this.hasJoined(name))
       throw new Error(
-        `the cluster has a node ${name} already; if this machine takes its place, run \`systole node replace ${name}\` on a node`,
+        `the cluster has a node ${name} already; if this machine takes its place, run ${advised`systole node replace ${name}`} on a node`,
       );
     await this.membersOnPeers(name);
   }
@@ -273,7 +274,9 @@ export class Admission {
     const copied = keepsFiles ? [] : await (await loadFirstCopy()).copyFilesTo(name, this.context);
     await this.setMode(name, mode);
     const kept =
-      mode === "online" ? [] : [`It is in ${mode}, as before; \`systole node online ${name}\` ends that.`];
+      mode === "online"
+        ? []
+        : [`It is in ${mode}, as before; ${advised`systole node online ${name}`} ends that.`];
     return [...copied, ...kept, ...(await (await loadAskOwners()).warningsFor(name, this.context))];
   }
 

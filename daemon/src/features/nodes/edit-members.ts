@@ -1,4 +1,5 @@
 // `systole invite`, `systole node replace` and `systole node delete`: the commands on a node that change who is a member.
+import { advised } from "@systole/core/command-lines";
 import { errorText } from "@systole/core/errors";
 import { unknownOutcome } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
@@ -164,7 +165,7 @@ export function replaceNode(
       );
     if (fencing.some(({ node }) => node === name))
       throw new Error(
-        `${name} is not fenced, so it may still run its groups; make sure that it is off, and run \`systole fence confirm ${name}\``,
+        `${name} is not fenced, so it may still run its groups; make sure that it is off, and run ${advised`systole fence confirm ${name}`}`,
       );
     const others = members.flatMap((node) => (node.name === name ? [] : node.name));
     const answers = await askNodes(machine, options.runDir, "nodes", { ask: "members" }, { nodes: others });
@@ -284,7 +285,7 @@ async function revokeKeys(
   let hadKey = false;
   for (const node of names) {
     const answers = await askNodes(machine, runDir, "trusted-keys", { ask: "revoke", node }, { nodes });
-    expectAll(answers, `run \`systole keys revoke ${node}\` there`);
+    expectAll(answers, `run ${advised`systole keys revoke ${node}`} there`);
     hadKey ||= answers.some((answer) => answer.ok && answer.value === true);
   }
   return hadKey;

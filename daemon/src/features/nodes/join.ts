@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { isIP } from "node:net";
 import { join, resolve } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import { type KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
 import { type ClusterModel } from "@systole/core";
 import { errnoOf, errorText } from "@systole/core/ports";
@@ -304,7 +305,7 @@ class Join {
       while (!this.hasEnded && !limit.aborted) await this.receive(limit).catch(() => undefined);
       if (!this.isPending) throw error;
       throw unknownOutcome(
-        `${errorText(error)}; this machine is as it was, but the cluster may list ${this.init.name} until the inviting node has undone the join; if \`systole status\` there still shows it, run \`systole node delete ${this.init.name}\``,
+        `${errorText(error)}; this machine is as it was, but the cluster may list ${this.init.name} until the inviting node has undone the join; if \`systole status\` there still shows it, run ${advised`systole node delete ${this.init.name}`}`,
       );
     }
   }

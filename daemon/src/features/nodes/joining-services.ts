@@ -1,4 +1,5 @@
 // The part of `systole join` for services that keep data: their agents judge the machine first, and a replicated one copies its data afterwards.
+import { advised } from "@systole/core/command-lines";
 import * as v from "valibot";
 import { type ClusterModel, mayRun, permitCopy } from "@systole/core";
 import { errorText } from "@systole/core/ports";
@@ -21,7 +22,8 @@ export interface DataOptions extends NodeDirectories, Consent {
 }
 
 const PATIENCE_MS = { failed: 20_000, idle: 60_000 } as const;
-const everywhere = (name: string): string => `run \`systole add --everywhere --service ${name}\` on a node`;
+const everywhere = (name: string): string =>
+  `run ${advised`systole add --everywhere --service ${name}`} on a node`;
 const KEPT = "It is kept beside the new data if there is room, and its directory is no mount point";
 
 /** Asks the inviting node for the files of a group. Undefined: its release cannot tell. */

@@ -1,6 +1,7 @@
 // `systole leave`: takes this machine out of its cluster. A peer deletes it, which stops its daemon; only when that is committed is the machine
 // given back. From then on the newcomer file marks it as an outsider, so that a second run continues an interrupted one.
 import { join } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import { errorText } from "@systole/core/ports";
 import { unknownOutcome } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
@@ -145,7 +146,7 @@ async function resign(
   limit: AbortSignal = timeLimit(machine.clock, options.timeout * 1000),
 ): Promise<string> {
   if (isLast(status)) return "It was the last node, so the cluster has ended.";
-  const untold = `The cluster was not told; run \`systole node delete ${status.node}\` on another node.`;
+  const untold = `The cluster was not told; run ${advised`systole node delete ${status.node}`} on another node.`;
   const [peer] = heardPeers(status).toSorted();
   if (peer === undefined) return untold;
   const { model } = await readConfig(machine, { haDirectory: options.haDir });

@@ -1,4 +1,5 @@
 // Tokens as operators give them: on the command line, in a file, or on standard input.
+import { commandLine } from "@systole/core/command-lines";
 import { text } from "node:stream/consumers";
 import { errorText } from "@systole/core/errors";
 import type { Machine } from "../../kit/machine.js";
@@ -34,7 +35,7 @@ export async function tokensIn(
   const info = file === "-" ? undefined : await machine.files.info(file);
   if (info?.isFile() === true && (info.mode & READABLE_BY_ALL) !== 0)
     err.write(
-      `warning: every user of this machine can read ${file}, and a token gives root on all nodes; run: chmod 0600 ${file}\n`,
+      `warning: every user of this machine can read ${file}, and a token gives root on all nodes; run: ${commandLine`chmod 0600 ${file}`}\n`,
     );
   const lines = content.split(/\r\n?|\n/).map((line) => line.trim());
   const tokens = lines.flatMap((line, index) =>

@@ -1,4 +1,5 @@
 // Commands that take a node from the cluster or from a group. Each first warns of what the forecast says would be lost.
+import { advised } from "@systole/core/command-lines";
 import type { Loss } from "@systole/core";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
@@ -131,7 +132,7 @@ export async function warnOfForks(
   for (const { group, primary, copies } of meant ?? []) {
     const copy = copies.find(({ state }) => state === "blocked");
     if (copy === undefined || primary !== undefined) continue;
-    const text = `${copyText(group, copy)}; it does not serve until \`systole promote ${group} ${copy.node}\` chooses its data`;
+    const text = `${copyText(group, copy)}; it does not serve until ${advised`systole promote ${group} ${copy.node}`} chooses its data`;
     warnOf([{ text }], err);
   }
 }

@@ -1,4 +1,5 @@
 // Whether an order for a copy is possible, and what it costs. The node of the copy checks once more. Pure.
+import { advised } from "@systole/core/command-lines";
 import { momentText } from "../../kit/terminal.js";
 import { bytesText, copyText, replicationOf } from "../../node/status/replication.js";
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
@@ -37,14 +38,14 @@ export function whyNotPromoted(
   const [{ group, primary, boundGroups }, { node }] = [replication, copy];
   if (primary === node) return `${node} has the primary of ${group} already`;
   if (primary !== undefined)
-    return `${primary} has the primary of ${group}; \`systole move ${group} ${node}\` switches over without a loss`;
+    return `${primary} has the primary of ${group}; ${advised`systole move ${group} ${node}`} switches over without a loss`;
   if (isDisabled) return undefined;
   const mode = record?.modes[node];
-  if (mode !== undefined) return `${node} is in ${mode}; \`systole node online ${node}\` ends that`;
+  if (mode !== undefined) return `${node} is in ${mode}; ${advised`systole node online ${node}`} ends that`;
   const ban = record?.wishes.find(
     (wish) => wish.kind === "ban" && wish.node === node && [group, ...boundGroups].includes(wish.group),
   );
-  return ban && `${ban.group} is banned from ${node}; \`systole clear ${ban.group}\` ends that`;
+  return ban && `${ban.group} is banned from ${node}; ${advised`systole clear ${ban.group}`} ends that`;
 }
 
 /** The cluster knows only what a current copy lacks. While the group is disabled, an operator may have replaced the data. */
@@ -89,6 +90,6 @@ export function lossesOf(target: Target): readonly string[] {
 export function whyNotCopied({ replication: { group, primary, why }, copy }: Target): string | undefined {
   if (primary === undefined) return `${group} has no primary to copy from: ${why}`;
   if (primary === copy.node)
-    return `${primary} has the primary of ${group}; \`systole move ${group}\` makes it a standby`;
+    return `${primary} has the primary of ${group}; ${advised`systole move ${group}`} makes it a standby`;
   return copy.state === "stopped" ? `${copyText(group, copy)}; \`systole status\` says why` : undefined;
 }

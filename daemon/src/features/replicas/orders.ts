@@ -1,4 +1,5 @@
 // `systole promote` and `recopy`: each states the possible loss, asks for consent, sends the order to the copy's node, and waits for the result.
+import { advised } from "@systole/core/command-lines";
 import type { Machine } from "../../kit/machine.js";
 import { confirmation, hasTerminal } from "../../kit/questions.js";
 import { sanitize, type Terminal, wrappedText } from "../../kit/terminal.js";
@@ -47,7 +48,7 @@ export function promote(
     const answer = await order(machine, "promote", target, options);
     if (!answer.ok) return answer;
     const result = target.isDisabled
-      ? done(`the copy on ${to} is the one that counts; \`systole enable ${group}\` starts it`)
+      ? done(`the copy on ${to} is the one that counts; ${advised`systole enable ${group}`} starts it`)
       : await follow(machine, target, isServing, `${group} is promoted on ${to}`, options, terminal);
     return { ...result, details: { mayLose } };
   };

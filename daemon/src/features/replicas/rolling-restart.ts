@@ -6,6 +6,7 @@
 // 3. This is repeated for the copies that still need a restart.
 //
 // Invariant: a step begins only when all copies follow, and a failover is as safe as at the beginning. With `--node`, only that copy is restarted.
+import { advised } from "@systole/core/command-lines";
 import { type OperatorRequest, type RecordChange } from "@systole/core/ports";
 import { timeLimit, pause } from "../../kit/time.js";
 import { newAuthor } from "../../node/control/author.js";
@@ -89,7 +90,7 @@ export async function restartCopies(
     const notCopied = await whyNotCopied(group, [primary, ...standbys], context, signal);
     if (notCopied !== undefined)
       throw new StepFailure(
-        `the files of ${group} are not on all standbys: ${notCopied}; \`systole diff ${group}\` compares them, and \`systole sync ${group}\` copies them now`,
+        `the files of ${group} are not on all standbys: ${notCopied}; ${advised`systole diff ${group}`} compares them, and ${advised`systole sync ${group}`} copies them now`,
       );
     const { directories } = context;
     const busy = hasOpenJob(context.machine.files, directories.state)
@@ -100,7 +101,7 @@ export async function restartCopies(
     const behind = running.find((copy) => !isInStep(copy));
     if (behind !== undefined)
       throw new StepFailure(
-        `${copyText(group, behind)}; \`systole restart ${group} --node NODE\` restarts one copy`,
+        `${copyText(group, behind)}; ${advised`systole restart ${group} --node NODE`} restarts one copy`,
       );
     begin();
     underWay(context).add(group);

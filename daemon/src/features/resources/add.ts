@@ -1,4 +1,5 @@
 // `systole add`: does for a running cluster what `init` does with `--address` and `--service`.
+import { advised } from "@systole/core/command-lines";
 import type { ClusterModel } from "@systole/core";
 import type { Files } from "@systole/core/files";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -210,7 +211,7 @@ async function withPrimary(
   const failed = (problem: string): Answer => ({
     ok: false,
     changed: true,
-    reason: `${group} was added, but ${problem}; correct that and run \`systole sync ${group} --from ${node}\`, or run \`systole remove ${group}\``,
+    reason: `${group} was added, but ${problem}; correct that and run ${advised`systole sync ${group} --from ${node}`}, or run ${advised`systole remove ${group}`}`,
   });
   const why = await awaitPrimary(machine, { runDir, resource, node }, new AbortController().signal);
   if (why !== undefined) return failed(`${resource} has no primary: ${why}`);
@@ -279,7 +280,7 @@ async function copyFirst(
     for (const name of services)
       await requestOperation(machine, { command: "restart", name }, options, SILENT);
   if (!hasDoubts && !(await copies(change.terminal)))
-    return `not every node has its files; when the cause is gone, run \`systole sync ${group} --from ${from}\`${isFirst ? `, and ${auto}` : ""}`;
+    return `not every node has its files; when the cause is gone, run ${advised`systole sync ${group} --from ${from}`}${isFirst ? `, and ${auto}` : ""}`;
   if (!isFirst || (await change.replace(text, withAutoCopy(text, group)))) return undefined;
   return `later changes of its files are not copied; ${auto}, and run \`systole apply\``;
 }
@@ -332,7 +333,7 @@ async function copyFor(
   const names = found.join(", ");
   if (doubts.length > 0 && owner && owner !== node)
     throw new Error(
-      `nothing was changed: files of the service have values of ${node}; run \`systole move ${group} ${node}\` first`,
+      `nothing was changed: files of the service have values of ${node}; run ${advised`systole move ${group} ${node}`} first`,
     );
   const noteOf = (): string => {
     if (paths.length === 0)
@@ -341,7 +342,7 @@ async function copyFor(
       return `copy ${names} from ${node} to the other nodes${isFirst ? ", now and after each change" : ""}`;
     if (isAuto)
       return `copy ${names} from the node that serves ${group}, not from ${node}, to the other nodes`;
-    return `${names} is not copied now; \`systole sync ${group} --from NODE\` copies all files of ${group}`;
+    return `${names} is not copied now; ${advised`systole sync ${group} --from NODE`} copies all files of ${group}`;
   };
   return {
     group,

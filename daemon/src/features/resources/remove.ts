@@ -1,4 +1,5 @@
 // `systole remove`: stops groups or single resources, and removes them from the configuration.
+import { advised } from "@systole/core/command-lines";
 import type { Machine } from "../../kit/machine.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { looksLikeAddress } from "../../node/config/resolve-resource.js";
@@ -32,7 +33,8 @@ export function remove(
     const named = namedIn(members, names, options);
     const missing = [...named].flatMap(([name, found]) => (found.length === 0 ? name : []));
     const node = missing.find((name) => change.status.nodes.some((one) => one.name === name));
-    if (node !== undefined) throw new Error(`${node} is a node; \`systole node delete ${node}\` removes it`);
+    if (node !== undefined)
+      throw new Error(`${node} is a node; ${advised`systole node delete ${node}`} removes it`);
     const absent = `there is no ${missing.join(", ")} to remove; \`systole status\` lists the groups and their resources`;
     const meant = [...named.values()].flat();
     if (meant.length === 0) return { ok: true, changed: false, reason: absent };

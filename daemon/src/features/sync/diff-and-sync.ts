@@ -1,4 +1,5 @@
 // Carries out `systole diff` and `systole sync`, and prints their results.
+import { advised } from "@systole/core/command-lines";
 import { structuredPatch } from "diff";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
@@ -70,7 +71,7 @@ async function printComparison(comparison: Comparison, client: SyncClient, out: 
   print(
     out,
     isSynced
-      ? `\`systole sync ${group}\` copies the files that \`sync\` names from the serving node to the others.`
+      ? `${advised`systole sync ${group}`} copies the files that \`sync\` names from the serving node to the others.`
       : "To have these files copied, name them below `sync` in systole.yaml (docs/sync.md).",
   );
 }
@@ -121,7 +122,7 @@ export async function sync(
     Math.ceil(options.timeout * 1000),
   );
   const isLate = !answer.ok && answer.code === "timeout";
-  const advice = isLate ? `; the copy goes on, and \`systole diff ${group}\` shows its result` : "";
+  const advice = isLate ? `; the copy goes on, and ${advised`systole diff ${group}`} shows its result` : "";
   const nodes = answer.ok ? answer.value : [{ node, ok: false, reason: answer.reason + advice }];
   const ok = nodes.every((result) => result.ok);
   if (json === true) printJson(out, { ok, nodes });

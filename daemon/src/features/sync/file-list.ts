@@ -2,6 +2,7 @@
 import { buffer } from "node:stream/consumers";
 import { createHash } from "node:crypto";
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { advised } from "@systole/core/command-lines";
 import type { FileInfo, OpenFile, Files } from "@systole/core/files";
 import { SystoleError } from "@systole/core/ports";
 import { matchesSegment } from "@systole/sdk";
@@ -176,7 +177,7 @@ export async function trustedPath(
   ];
   if (trusted.includes(link.uid)) return target;
   throw refusal(
-    `the link ${name} is not followed, because its owner does not own ${target}; if it is right, run \`chown -h root ${name}\``,
+    `the link ${name} is not followed, because its owner does not own ${target}; if it is right, run ${advised`chown -h root ${name}`}`,
   );
 }
 

@@ -1,4 +1,5 @@
 // Gives a node that joins the files that `sync` names, so that it serves what the others serve.
+import { advised } from "@systole/core/command-lines";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { checked } from "../../node/control/call-answers.js";
 import type { FileList } from "./file-list.js";
@@ -27,7 +28,7 @@ export async function copyFilesTo(to: string, { call, model }: DaemonContext): P
     const reason = results.find(({ node }) => node === to)?.reason ?? "";
     if (reason.startsWith("updated"))
       sentences.push(
-        `It has the files of ${group} from ${source} now (${reason}); \`systole sync ${group} --versions\` lists its former ones.`,
+        `It has the files of ${group} from ${source} now (${reason}); ${advised`systole sync ${group} --versions`} lists its former ones.`,
       );
   }
   return sentences;

@@ -1,4 +1,5 @@
 // The files of one group on this node: makes a version of them, replaces them by a peer's version or a kept one, and undoes an interrupted change.
+import { advised } from "@systole/core/command-lines";
 import { isSameData } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { logEvent, newEvent } from "@systole/core/events";
@@ -220,7 +221,7 @@ export class GroupFiles {
       this.isIncomplete =
         unowned.length > 0 || skipped.some(({ path }) => offered.get(path)?.kind === "file");
       if (changes !== "") logEvent(log, newEvent("sync.received", { group, from, changes }));
-      const advice = `change files on the serving node; \`systole sync ${group} --versions\` lists the replaced ones`;
+      const advice = `change files on the serving node; ${advised`systole sync ${group} --versions`} lists the replaced ones`;
       if (edits !== "") logEvent(log, newEvent("sync.edits-replaced", { group, edits, advice }));
       if (changes !== "" || this.needsReload) await this.reload(service);
       if (unowned[0] !== undefined) throw refusal(unowned[0].content);
@@ -236,7 +237,7 @@ export class GroupFiles {
       const kept = store.record.kept.find((one) => one.number === number);
       if (kept === undefined)
         throw refusal(
-          `${self} keeps no version ${number}; \`systole sync ${group} --versions\` lists its versions`,
+          `${self} keeps no version ${number}; ${advised`systole sync ${group} --versions`} lists its versions`,
         );
       const before = await this.scan(service);
       await this.replace(service, before, await this.filesOf(kept.snapshot, service, before));

@@ -1,5 +1,6 @@
 // The paths that a new version leaves out, although they could be copied, because they would harm the other nodes.
 import { buffer } from "node:stream/consumers";
+import { advised } from "@systole/core/command-lines";
 import type { Machine } from "../../kit/machine.js";
 import { PEM_NAME } from "./certificates.js";
 import {
@@ -136,5 +137,5 @@ export function ownLineText(path: string, { number, shown, value }: OwnLine, nod
 }
 
 export function ownLineAdvice(path: string, group: string, node: string): string {
-  return `if each node needs its own there, add \`per-node: [${path}]\` to ${group} under \`sync\`, and run \`systole apply\`; if the line is right on all nodes, run \`systole sync ${group} --from ${node}\``;
+  return `if each node needs its own there, add \`per-node: [${path}]\` to ${group} under \`sync\`, and run \`systole apply\`; if the line is right on all nodes, run ${advised`systole sync ${group} --from ${node}`}`;
 }

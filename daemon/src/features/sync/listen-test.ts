@@ -1,4 +1,5 @@
 // A proxy whose sites were all deleted passes its own test. So a change must also leave it listening.
+import { advised } from "@systole/core/command-lines";
 
 /** By resource: as `ResourceAgent.listensOn`. */
 export type Listens = Readonly<Record<string, readonly string[]>>;
@@ -20,6 +21,6 @@ export function listenProblem(
     Object.entries(after).find(([name, addresses]) => reachOf(addresses) < reachOf(before[name] ?? [])) ?? [];
   return (
     resource &&
-    `${resource} would listen ${left.length === 0 ? "nowhere" : `only on ${left.join(", ")}`}; if that is intended, run \`systole sync ${group} --from ${node}\``
+    `${resource} would listen ${left.length === 0 ? "nowhere" : `only on ${left.join(", ")}`}; if that is intended, run ${advised`systole sync ${group} --from ${node}`}`
   );
 }

@@ -1,4 +1,5 @@
 // The questions that the service `sync` answers, and the forms of its answers.
+import { advised } from "@systole/core/command-lines";
 import * as v from "valibot";
 import type { NodeAnswer } from "../../node/control/call-answers.js";
 import { Count, Digest, FileList, refusal } from "./file-list.js";
@@ -100,5 +101,5 @@ export function namedReason({ node, reason }: { readonly node: string; readonly 
 }
 
 export function choiceAdvice(group: string): string {
-  return `compare with \`systole diff ${group}\`, then choose the node whose files count with \`systole sync ${group} --from NODE\``;
+  return `compare with ${advised`systole diff ${group}`}, then choose the node whose files count with ${advised`systole sync ${group} --from NODE`}`;
 }

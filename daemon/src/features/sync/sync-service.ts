@@ -1,6 +1,7 @@
 // The service `sync` of the daemon, and the task that watches the files of groups with `copy: auto`.
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
+import { advised } from "@systole/core/command-lines";
 import { mayRun } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { logEvent, newEvent, typed } from "@systole/core/events";
@@ -203,8 +204,8 @@ class SyncTask implements DaemonTask {
     if (paths === undefined || problem !== undefined) return [];
     const remedy =
       unproven === undefined
-        ? `\`systole sync ${group} --from NODE\` copies those of one node`
-        : `${unproven}, or copy them as they are with \`systole sync ${group}\``;
+        ? `${advised`systole sync ${group} --from NODE`} copies those of one node`
+        : `${unproven}, or copy them as they are with ${advised`systole sync ${group}`}`;
     return [newAlert("files-differ", [group], { files: `the files of ${group}`, paths, group, remedy })];
   }
 
