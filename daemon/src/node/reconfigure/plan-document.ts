@@ -64,7 +64,7 @@ function differencesOf(
   return settings.map((one) => {
     const isAddress = one.path[0] === "nodes" && one.path[2]?.startsWith("address") === true;
     const otherwise = isAddress
-      ? `${one.path[1]} hears its peers only there, and a replicated database may restart on it`
+      ? `${one.path[1]} hears its peers only there, and only a replicated database restarts`
       : needsRestart.length > 0
         ? "no resource restarts"
         : "nothing restarts";
