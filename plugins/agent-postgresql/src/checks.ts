@@ -83,7 +83,7 @@ async function referredTo(
 /** Whether the settings may let the server acknowledge a commit that no standby has. If the server does not answer, only its files tell. */
 export async function commitsAlone(here: Installation, ask: Ask, signal: AbortSignal): Promise<boolean> {
   const level = await configured(here, "synchronous_commit", signal).catch(() => undefined);
-  if (level === undefined || new RegExp(`^${UNCONFIRMED}`).test(level)) return true;
+  if (level !== "on" && level !== "remote_apply") return true;
   return (await ask(ASYNCHRONOUS).catch(() => [])).length > 0;
 }
 

@@ -31,6 +31,29 @@ export function listenAddresses(ofOperator: string, ofCluster: readonly string[]
   return [...entriesOf(ofOperator), ...uncovered(ofOperator, ofCluster)].join();
 }
 
+/** For a server that has ended because it got none of its addresses. Undefined: the port is free again. */
+export async function whoHasPort(port: number): Promise<string | undefined> {
+  const [rival] = await socketsOn(port);
+  return rival && rivalText(rival);
+}
+
+interface Listener {
+  readonly address: string;
+  readonly port: number;
+  readonly inode: string;
+}
+
+async function socketsOn(port: number): Promise<readonly Listener[]> {
+  return (await openSockets(false)).flatMap((one) => (one.kind === "tcp" && one.port === port ? one : []));
+}
+
+async function rivalText({ address, port, inode }: Listener): Promise<string> {
+  const holder = await holderOf(inode);
+  // Its arguments may contain secrets.
+  const program = holder === undefined ? "another program" : `process ${holder.pid}`;
+  return `${program} listens on port ${port} of ${address}; stop it, or give it another port`;
+}
+
 function wildcardOf(address: string): string {
   return address.includes(":") ? "::" : "0.0.0.0";
 }
@@ -46,9 +69,7 @@ export async function whyNotListening(
 ): Promise<string | undefined> {
   const inodes = socketInodesOf(pid);
   if (inodes === undefined) return undefined;
-  const sockets = (await openSockets(false)).flatMap((one) =>
-    one.kind === "tcp" && one.port === port ? one : [],
-  );
+  const sockets = await socketsOn(port);
   const bound = sockets.flatMap(({ address, inode }) => (inodes.has(inode) ? address : [])).join();
   const asked = entriesOf(setting).flatMap((entry) => MEANINGS[entry] ?? (isIP(entry) === 0 ? [] : entry));
   const missing = uncovered(bound, asked).map(plainAddress);
@@ -57,12 +78,7 @@ export async function whyNotListening(
   const rival = sockets.find(
     ({ address, inode }) => !inodes.has(inode) && missing.some((one) => overlaps(address, one)),
   );
-  if (rival !== undefined) {
-    const holder = await holderOf(rival.inode);
-    // Its arguments may contain secrets.
-    const program = holder === undefined ? "another program" : `process ${holder.pid}`;
-    return `${program} listens on port ${port} of ${rival.address}; stop it, or give it another port`;
-  }
+  if (rival !== undefined) return rivalText(rival);
   const [needed] = uncovered(bound, network.toListenOn()).filter((address) => isIP(address) !== 0);
   return (
     needed &&

@@ -14,10 +14,10 @@ import { controlData } from "./data-directory.js";
 import { provideSocketDirectory } from "./debian.js";
 import { environmentOf } from "./environment.js";
 import type { Installation } from "./installation.js";
-import { uncovered, whyNotListening } from "./listen.js";
+import { uncovered, whoHasPort, whyNotListening } from "./listen.js";
 import { withNonlocalBind } from "./network.js";
 import { lastComplaint } from "./server-log.js";
-import { preparedAddresses, serverFile } from "./settings.js";
+import { configured, preparedAddresses, serverFile } from "./settings.js";
 
 /** How long a fast and an immediate shutdown may take before the next stronger one follows. */
 const FAST_MS = 20_000;
@@ -107,7 +107,12 @@ export async function launch(
     await shutDown(here, false, signal);
     throw new Error(`PostgreSQL does not start: ${problem}`);
   }
-  if (hasEnded()) throw new Error(`PostgreSQL does not start: ${await lastComplaint(here)}`);
+  if (!hasEnded()) return;
+  const complaint = await lastComplaint(here);
+  const rival = complaint.includes("TCP/IP sockets")
+    ? await whoHasPort(Number(await configured(here, "port", signal)))
+    : undefined;
+  throw new Error(`PostgreSQL does not start: ${rival ?? complaint}`);
 }
 
 /** A fast shutdown lets the standbys receive the whole log. An urgent one leaves the data as after a crash, which empties unlogged tables. */

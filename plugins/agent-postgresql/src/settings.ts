@@ -119,8 +119,9 @@ export async function preparedAddresses({
   paths,
 }: Installation): Promise<Record<"all" | "ofOperator", string>> {
   const text = (await account.textOf(serverFile(paths))) ?? "";
+  const noted = text.split("\n").find((line) => line.startsWith(OPERATORS_ADDRESSES));
   const all = /^listen_addresses = '(.*)'$/m.exec(text)?.[1] ?? "";
-  return { all, ofOperator: new RegExp(`^${OPERATORS_ADDRESSES}(.*)`, "m").exec(text)?.[1] ?? all };
+  return { all, ofOperator: noted?.slice(OPERATORS_ADDRESSES.length) ?? all };
 }
 
 /** Also makes the agent's directory. */
