@@ -42,6 +42,8 @@ beforeEach(() => {
   cluster = stub({
     status: sampleStatus,
     look: async () => undefined,
+    setObstacles: () => undefined,
+    fencing: stub<ClusterHandle["fencing"]>({ nodes: () => [] }),
     problemSources: new Set(),
     beforeHandovers: new Set(),
     reviews: new Set(),

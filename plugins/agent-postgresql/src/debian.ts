@@ -1,5 +1,6 @@
 // Debian's and Ubuntu's clusters: their files in /etc/postgresql, and their units.
 import { join } from "node:path";
+import { commandLine } from "@systole/sdk";
 import { hasSystemd } from "@systole/sdk/node";
 import { type Account, isForbidden, isWanted, ofProcess } from "./account.js";
 import { runAsServer } from "./environment.js";
@@ -80,10 +81,10 @@ export async function stopUnit(here: Installation, unit: string, signal: AbortSi
 
 /** The command with which an operator starts the server without Systole. */
 export function startCommand(paths: Paths): string {
-  return [
-    ...(paths.cluster === undefined ? ["runuser", "-u", paths.user, "--"] : []),
-    ...startWords(paths),
-  ].join(" ");
+  const { cluster, user, programs, config, log } = paths;
+  return cluster === undefined
+    ? commandLine`runuser -u ${user} -- ${join(programs, "pg_ctl")} -D ${config} -l ${log} start`
+    : commandLine`pg_ctlcluster ${cluster} start`;
 }
 
 /** Starts the server as the machine did before it had Systole. */

@@ -66,7 +66,7 @@ it("keeps the site on the last living node, and saves its own, earlier versions 
   await cluster.pass(5000);
   await leave(bravo, "newest", "--force --yes");
   expect(savedSites(bravo).toSorted()).toEqual(["alpha", "bravo"]);
-  expect(filesBelow(bravo.files, STATE).join()).toMatch(/saved-\w+\/etc\/ha\.d\/systole\.yaml/);
+  expect(filesBelow(bravo.files, STATE).join()).toMatch(/saved-\w+\/ha\.d\/systole\.yaml/);
 });
 
 it("saves an edit that no peer has, when it gives the machine its own files back", async () => {

@@ -58,9 +58,12 @@ describeInLab("the cluster of the README", () => {
   it("serves after a power cut, and takes the machine back", async () => {
     await lab.inject({ kind: "power-off", node: "bravo" });
     await expect.poll(answering).toBeOneOf(["alpha", "charlie"]);
-    expect(lab.holdersOf(ADDRESS)).toHaveLength(1);
+    const [successor = "", ...others] = lab.holdersOf(ADDRESS);
+    expect(others).toEqual([]);
     await lab.inject({ kind: "start", node: "bravo" });
-    await lab.servedBy("bravo");
+    // The move has ended, so the group does not go back by itself.
+    await lab.servedBy(successor);
+    await lab.systole("alpha", "move", "web", "bravo");
     await expect.poll(answering).toBe("bravo");
   });
 });

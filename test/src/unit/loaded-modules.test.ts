@@ -63,7 +63,7 @@ describe("loaded modules", () => {
     { command: "status", most: 140, without: [...SYSTOLE_YAML, ...OTHER_COMMANDS, ...DAEMON] },
     { command: "check", most: 620, without: [...SYSTOLE_YAML, ...OTHER_COMMANDS] },
     // The configuration has an error, so that the command ends before it opens anything.
-    { command: "run", most: 674, without: [...SYSTOLE_YAML, ...OTHER_COMMANDS] },
+    { command: "run", most: 675, without: [...SYSTOLE_YAML, ...OTHER_COMMANDS] },
   ])(
     "systole $command loads nothing that it does not use",
     ({ command, most, without }) => {

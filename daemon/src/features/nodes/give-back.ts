@@ -118,7 +118,7 @@ async function secretsIn(machine: Machine, haDir: string): Promise<readonly stri
 
 async function saveConfiguration(machine: Machine, haDir: string, directory: string): Promise<void> {
   for (const name of ["systole.yaml", ...(await secretsIn(machine, haDir))]) {
-    const path = join(directory, haDir, name);
+    const path = join(directory, "ha.d", name);
     await machine.files.makeDirectory(dirname(path), 0o700);
     await machine.files.replace(path, await machine.files.read(join(haDir, name)), { mode: 0o600 });
   }

@@ -54,7 +54,13 @@ it("needs --force on a node that cannot tell its cluster, and changes nothing th
   expect(await leave()).toMatchObject({ code: 1, changed: false });
   expect(files()).toEqual({ ...NODE, ...OWN });
   expect(await leave("--force")).toMatchObject({ code: 0, changed: true });
-  expect(files()).toEqual(OWN);
+  // It may have been the last living node.
+  const saved = `state/${readdirSync(join(root, "state")).find((name) => name.startsWith("saved-"))}/ha.d`;
+  expect(files()).toEqual({
+    ...OWN,
+    [`${saved}/systole.yaml`]: NODE["ha/systole.yaml"],
+    [`${saved}/secrets/pdu`]: NODE["ha/secrets/pdu"],
+  });
   expect(await leave()).toMatchObject({ code: 0, changed: false });
 });
 
