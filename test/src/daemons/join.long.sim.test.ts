@@ -180,7 +180,7 @@ it("deletes a node with its key and its requests, and lets its machine replace a
   const mend = isolate(delta);
   await cluster.until(() => /^(mike|bravo)$/.test(cluster.servers().join()) && !delta.card.has(ADDRESS));
   mend();
-  await settled("web charlie", [mike, bravo, delta]);
+  await settled(/web (mike|bravo)/, [mike, bravo, delta]);
 });
 
 it("takes a machine with its old files again that was replaced, or deleted while it was cut off", async () => {

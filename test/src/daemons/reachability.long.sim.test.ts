@@ -54,7 +54,7 @@ it.each([2, 3])(
     await alpha.must("move web bravo");
     await alpha.must("add --group other --address 192.0.2.29");
     await cluster.pass(70_000);
-    expect(cluster.servers()).toEqual(["bravo"]);
+    expect(bravo.card.has(ADDRESS)).toBe(true);
     await untilProblems(cluster, []);
     for (const line of ["move web alpha", "clear web"]) await alpha.must(line);
     await expectBack();

@@ -4,9 +4,9 @@ import { daemons } from "./in-test.js";
 import type { SimulatedProcess } from "./machine/process.js";
 
 const MINUTES = 5;
-/** Of the serving node, and of a spare. */
+/** Of the serving node, and of a spare. About 20 timers are of pauses that end just before a heartbeat, or with it, as their phase has it. */
 const EACH_MINUTE = [
-  { timers: 200, files: 208, processes: 1 },
+  { timers: 212, files: 208, processes: 1 },
   { timers: 232, files: 215, processes: 1 },
 ];
 
