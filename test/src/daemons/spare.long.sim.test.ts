@@ -95,6 +95,26 @@ it.each(["move web bravo", "node standby alpha", "stop"])(
   },
 );
 
+it.each(["move web bravo", "node standby alpha"])(
+  "`%s` warns of a change that the next node will lack",
+  async (line) => {
+    const { alpha, bravo } = await serving();
+    alpha.write(SITE, "broken");
+    expect(await bravo.systole(line)).toMatchObject({
+      code: 0,
+      err: expect.stringMatching(/warning: files of web are not copied.*site\.conf/s),
+    });
+  },
+);
+
+it("does not copy a change that closes the ports right after a move", async () => {
+  const { cluster, alpha, bravo } = await serving();
+  await alpha.must("move web bravo");
+  bravo.write(SITE, "loopback");
+  await cluster.pass(10_000);
+  expect(alpha.read(SITE)).toBe("has served");
+});
+
 it("a node that returns gets the newest files before its group fails back", async () => {
   const { cluster, alpha, bravo } = await serving();
   await set(alpha, {
@@ -143,6 +163,15 @@ it.each(["nginx", "shop"])("blames only %s when its port has closed", async (nam
   expect(cluster.events("resource.failed").map(({ fields }) => fields.resource)).toEqual([
     expect.stringContaining(name),
   ]);
+});
+
+it("has a problem at once, and then a failure, if one of two services has no socket after a restart", async () => {
+  const { cluster, alpha } = await withShop();
+  alpha.write("/etc/shop/shop.conf", "fault=silent");
+  await alpha.must("restart systemd:shop");
+  await untilProblems(cluster, ["group-listens-otherwise"]);
+  await cluster.pass(620_000);
+  expect(cluster.events("resource.failed")).toMatchObject([{ fields: { resource: "systemd:shop" } }]);
 });
 
 it.each([

@@ -13,6 +13,7 @@ import { copyText, replicationBehind, replicationOf, successorsOf } from "../../
 import type { Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { switchoverCosts, switchoverText } from "../../node/status/switchover-costs.js";
+import { loadAwaitCopy } from "../sync/index.js";
 
 export type CostOptions = OperateOptions & { readonly yes?: boolean };
 
@@ -48,7 +49,8 @@ export async function takeOut(
   const isGrave = costs.some(({ of, cause }) => of !== "spare" || cause !== "quorum");
   const asks = isGrave && (!("group" in request) || replicationBehind(request.group, status) !== undefined);
   const needsYes = request.command !== "stop" && costs.some(({ of }) => of === "subscribers");
-  return asks
+  const lacksFiles = await warnOfFiles(machine, request, status, options, terminal);
+  return asks || lacksFiles
     ? operateIfAgreed(machine, request, needsYes, options, terminal)
     : operate(machine, request, options, terminal);
 }
@@ -75,7 +77,8 @@ export async function moveGroups(
         : [{ text: `the copy of ${one.group} on ${to} lacks ${lacks}`, needsYes: false }]),
     ];
   });
-  if (costs.length === 0) return operate(machine, request, options, terminal);
+  const lacksFiles = status !== undefined && (await warnOfFiles(machine, request, status, options, terminal));
+  if (costs.length === 0 && !lacksFiles) return operate(machine, request, options, terminal);
   warnOf(costs, terminal.err);
   return operateIfAgreed(
     machine,
@@ -84,6 +87,30 @@ export async function moveGroups(
     options,
     terminal,
   );
+}
+
+/** Warns if the next node would serve older files of a group that the request moves. Resolves to whether it has. */
+async function warnOfFiles(
+  machine: Machine,
+  request: Removal | Move,
+  { node: self, groups }: StatusDocument,
+  { runDir }: CostOptions,
+  { err }: Terminal,
+): Promise<boolean> {
+  if (request.command === "node-mode" && request.mode !== "standby") return false;
+  const vacated = ("node" in request && request.node?.toLowerCase()) || self;
+  const moved = groups.filter(({ key, copyOf, owner, resources }) =>
+    "group" in request
+      ? [key, copyOf, ...resources.map(({ name }) => name)].includes(request.group ?? key)
+      : (owner === vacated) !== (request.command === "takeover"),
+  );
+  const names = moved.map(({ key, copyOf = key }) => copyOf);
+  const texts = await (await loadAwaitCopy()).copyWarnings(machine, runDir, self, names);
+  warnOf(
+    texts.map((text) => ({ text })),
+    err,
+  );
+  return texts.length > 0;
 }
 
 /** Undefined: the request does not concern this primary. */

@@ -42,16 +42,11 @@ export async function verdictOn(
   return answer.ok ? answer.value : undefined;
 }
 
-/** For `systole cleanup`: the ports on which these groups answer now become the known ones. `name`: a group or resource; without one, all. */
+/** For `systole cleanup`: these groups give their missing ports up. `name`: a group or resource; without one, all. */
 export async function acceptPorts(name: string | undefined, { handle, call }: DaemonContext): Promise<void> {
-  const meant = handle
-    .status()
-    .policy.groups.filter(
-      ({ key, resources }) => key === (name ?? key) || resources.some((one) => one.name === name),
-    );
-  const ports = Object.fromEntries(meant.map(({ key }) => [key, []]));
-  for (const owner of new Set(meant.flatMap((group) => group.owner ?? [])))
-    await call(owner, "reachability", { ask: "note", ports });
+  for (const { key, owner, resources } of handle.status().policy.groups)
+    if (owner && (key === (name ?? key) || resources.some((one) => one.name === name)))
+      await call(owner, "reachability", { ask: "note", ports: { [key]: [] } });
 }
 
 /** A warning for each group that this new node does not reach. */

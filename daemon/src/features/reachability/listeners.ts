@@ -80,6 +80,12 @@ export async function waitingAt(files: Files, ports: readonly string[]): Promise
     );
 }
 
+export async function hasUnixSocket(files: Files, service: Service): Promise<boolean> {
+  const inodes = await socketsOf(files, service, []);
+  const table = await files.text("/proc/net/unix").catch(() => "");
+  return [...table.matchAll(/ 00010000 \w+ \w+ +(\d+)/g)].some(([, inode = ""]) => inodes?.has(inode));
+}
+
 async function socketsIn(
   files: Files,
   protocol: Listener["protocol"],

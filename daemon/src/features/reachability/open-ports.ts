@@ -27,6 +27,12 @@ const rules = oncePerDaemon((): { atMs: number; forwards?: Promise<readonly Forw
 /** Forwarded ports that this node has reached itself. Some rules hold only for packets from outside. */
 const reachedHere = oncePerDaemon(() => new Set<string>());
 
+/** A resource with its `ports`, and its `sockets` on any address. */
+export type Share = Pick<OpenPorts, "ports"> & {
+  readonly service: Service;
+  readonly sockets: readonly Listener[];
+};
+
 export interface OpenPorts {
   /** Undefined: nothing is known. A forwarded port counts as a listener on all addresses. */
   readonly listeners: readonly Listener[] | undefined;
@@ -36,8 +42,7 @@ export interface OpenPorts {
   readonly missing: readonly string[];
   /** The `ports` for which the group's own processes have the sockets. */
   readonly own: readonly string[];
-  /** By resource: its share of the `ports`, and its sockets on any address if its processes are known. */
-  readonly services: ReadonlyMap<string, { ports: readonly string[]; sockets: OpenPorts["listeners"] }>;
+  readonly services: ReadonlyMap<string, Share>;
 }
 
 /** `addresses`: those of this node at which the group should answer. */
@@ -83,13 +88,17 @@ export async function openPortsOf(
   const missing = all.filter((port, at) => answers[at] === false && known.includes(port));
   const indirect = ports.filter((port) => !direct.includes(port));
   const unnamed = isExplained ? [] : indirect.filter((port) => !named.includes(port));
-  const shares = services.map(({ resource = "", published }, at) => {
+  const shares = services.map((service, at): [string, Share] => {
+    const { resource = "", published } = service;
     const own = portsOn(covered, sockets[at]);
     // Ports that no unit names belong to the units of containers, or else to all whose processes are not known.
     const hasUnnamed = services.some((one) => one.published) ? published?.length === 0 : !sockets[at];
     const through = forwards.flatMap(({ port, to }) => (own.includes(to) ? port : []));
     const its = [...own, ...through, ...(published ?? []), ...(hasUnnamed ? unnamed : [])];
-    return [resource, { ports: ports.filter((port) => its.includes(port)), sockets: sockets[at] }] as const;
+    return [
+      resource,
+      { service, ports: ports.filter((one) => its.includes(one)), sockets: sockets[at] ?? [] },
+    ];
   });
   const isKnown = isExplained || indirect.length + missing.length > 0;
   return {
@@ -106,12 +115,8 @@ function onAllAddresses(port: string): Listener {
 }
 
 /** Whether a resource has lost all its `known` ports, and has no other. */
-export function isSilent(
-  resource: string,
-  known: readonly string[],
-  { services, missing }: OpenPorts,
-): boolean {
-  return !services.get(resource)?.ports.length && known.every((port) => missing.includes(port));
+export function isSilent(share: Share, known: readonly string[], missing: readonly string[]): boolean {
+  return share.ports.length === 0 && known.every((port) => missing.includes(port));
 }
 
 /** `forwarded`: the group, if a rule of the firewall has this port. Undefined: nobody can tell. */
@@ -195,11 +200,13 @@ async function propertyOf({ processes, clock }: Machine, unit: string, name: str
 }
 
 /** Whether a service was started or reloaded since then, as far as its agent can tell. */
-export async function isLoadedSince(name: string, atMs: number, context: DaemonContext): Promise<boolean> {
-  const { machine, model, handle } = context;
-  const members = model().groups.flatMap(({ resources }) => resources);
-  const member = members.find((one) => one.name === name);
-  const [agent, spec] = [member && handle.agent?.(member.agent), specOf(model(), name)];
-  const loadedAtMs = spec && (await agent?.loadedAtMs?.(spec, timeLimit(machine.clock, UNIT_MS)));
+export async function isLoadedSince(
+  service: Service,
+  atMs: number,
+  context: DaemonContext,
+): Promise<boolean> {
+  const spec = specOf(context.model(), service.resource ?? "");
+  const limit = timeLimit(context.machine.clock, UNIT_MS);
+  const loadedAtMs = spec && (await context.handle.agent?.(service.name).loadedAtMs?.(spec, limit));
   return loadedAtMs !== undefined && (loadedAtMs === 0 || loadedAtMs > atMs);
 }

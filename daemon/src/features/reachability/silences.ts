@@ -4,14 +4,14 @@ import { errorText } from "@systole/core/errors";
 import { pause, background } from "../../kit/time.js";
 import { SERVICE_AGENTS } from "../../node/config/known-services.js";
 import { everywhereOf } from "../../node/config/systole-yaml/everywhere.js";
-import { writtenMembers, groupOfMember, runsEverywhere } from "../../node/config/written-groups.js";
+import { groupOfMember, runsEverywhere } from "../../node/config/written-groups.js";
 import type { Review } from "../../node/control/cluster-handle.js";
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { addressesOf } from "./examine.js";
 import { Hang } from "./hang.js";
 import { knownPortsOf } from "./known-ports.js";
-import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
+import { isLoadedSince, isSilent, openPortsOf, type Share } from "./open-ports.js";
 import { isProbed } from "./settings.js";
 
 const LOOK_MS = { first: 250, longest: 4000 } as const;
@@ -113,8 +113,8 @@ class Silences {
     }
   }
 
-  /** Returns the ports of the group if the service is silent. `waits`: the group is not started here, or is left to an operator. */
-  private async look(run: Run): Promise<OpenPorts | "waits" | "answers"> {
+  /** Returns what the service has if it is silent. `waits`: the group is not started here, or is left to an operator. */
+  private async look(run: Run): Promise<Share | "waits" | "answers"> {
     const { machine, model, handle } = this.context;
     const [{ group, resource }, known] = [run, this.portsOf(run)];
     if (known.length === 0 || addressesOf(group, model()).length === 0) return "answers";
@@ -134,7 +134,8 @@ class Silences {
     if (view === undefined || here?.owner !== self || here.state !== "started" || isLeft) return "waits";
     const serves = view.owner === self && view.state === "started";
     const open = await openPortsOf(view, serves ? addressesOf(group, model()) : own, known, this.context);
-    if (isSilent(resource, known, open)) return open;
+    const share = open.services.get(resource);
+    if (share !== undefined && isSilent(share, known, open.missing)) return share;
     if (open.missing.length > 0) this.onChange?.();
     return "answers";
   }
@@ -149,17 +150,12 @@ class Silences {
     run.checkNow();
   }
 
-  private async patienceMs(run: Run, { services }: OpenPorts): Promise<number> {
-    const { group, resource, answeredAtMs } = run;
-    const { agent = "" } =
-      writtenMembers(this.context.model(), group).find(({ name }) => name === resource) ?? {};
-    const sockets = services.get(resource)?.sockets ?? [];
-    const isOnLoopback = sockets.some(({ port, protocol }) =>
-      this.portsOf(run).includes(`${port}/${protocol}`),
-    );
-    if (answeredAtMs !== undefined && !(await isLoadedSince(resource, answeredAtMs, this.context)))
+  private async patienceMs(run: Run, { service, sockets }: Share): Promise<number> {
+    const [{ resource, answeredAtMs }, known] = [run, this.portsOf(run)];
+    const isOnLoopback = sockets.some(({ port, protocol }) => known.includes(`${port}/${protocol}`));
+    if (answeredAtMs !== undefined && !(await isLoadedSince(service, answeredAtMs, this.context)))
       return PATIENCE_MS.lost;
-    if (SERVICE_AGENTS.includes(agent) || isOnLoopback) return PATIENCE_MS.settled;
+    if (SERVICE_AGENTS.includes(service.name) || isOnLoopback) return PATIENCE_MS.settled;
     const usualMs =
       run.hasProcess && sockets.length === 0 ? PATIENCE_MS.withoutSockets : PATIENCE_MS.starting;
     return Math.max(usualMs, run.startLimitMs) * 2 ** (this.failures.get(resource) ?? 0);

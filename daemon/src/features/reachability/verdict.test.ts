@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import type { ProbeResult } from "../../kit/machine.js";
 import { machine } from "../../testkit/real-machine.js";
-import { Listeners } from "./listeners.js";
+import { hasUnixSocket, Listeners } from "./listeners.js";
 import { probe } from "../../linux/syn-probe.js";
 import { type Observation, verdictOf } from "./verdict.js";
 
@@ -73,5 +73,8 @@ it("finds the socket of a process, and tells it from a closed port", async () =>
     expect.objectContaining(tcp("127.0.0.1", port)),
   );
   expect(await new Listeners(machine.files).of([{ unit: "nothing.service", name }])).toEqual([undefined]);
+  const local = createServer().listen(`\0systole-test-${process.pid}`).unref();
+  onTestFinished(() => void local.close());
+  expect(await hasUnixSocket(machine.files, { unit: undefined, name, pid: process.pid })).toBe(true);
   expect([await probe("127.0.0.1", port), await probe("127.0.0.2", port)]).toEqual(["open", "refused"]);
 });

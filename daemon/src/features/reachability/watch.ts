@@ -13,6 +13,7 @@ import { newAlert } from "../../node/problems/problems.js";
 import type { Alert } from "../../node/status/status-schema.js";
 import { addressesOf, probeAll, probedByPeers, opensAtStart } from "./examine.js";
 import { AllKnown, knownPortsOf } from "./known-ports.js";
+import { hasUnixSocket } from "./listeners.js";
 import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
 import { silencesOf } from "./silences.js";
 import { MAX_PROBED, Target, type Verdict, verdictOf, targetsOf } from "./verdict.js";
@@ -194,12 +195,11 @@ class Watch implements DaemonTask {
     // A service closes its own sockets on purpose. A container or a rule of the firewall goes on purpose only with a restart.
     let lost = open.missing.filter((port) => !own.includes(port));
     const silent: string[] = [];
-    for (const [name, { sockets }] of open.missing.length > 0 ? open.services : []) {
-      const isLoaded = await isLoadedSince(name, wholeAtMs, this.context);
-      if (isLoaded) lost = [];
-      // It may have been told to listen only behind another service of its group.
-      const isBehind = sockets !== undefined && (sockets.length > 0 || isLoaded);
-      if (!isBehind && isSilent(name, of[name] ?? [], open)) silent.push(...(of[name] ?? []));
+    for (const [name, share] of open.missing.length > 0 ? open.services : []) {
+      if (lost.length > 0 && (await isLoadedSince(share.service, wholeAtMs, this.context))) lost = [];
+      // One that listens only on this machine works behind another service of its group.
+      if (share.sockets.length > 0 || !isSilent(share, of[name] ?? [], open.missing)) continue;
+      if (!(await hasUnixSocket(this.context.machine.files, share.service))) silent.push(...(of[name] ?? []));
     }
     // `systole cleanup` also follows a mere failure, and must not make silence the measure.
     const isAccepted = this.accepted.delete(group) && Boolean(open.listeners?.length);

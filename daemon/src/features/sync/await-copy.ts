@@ -1,10 +1,12 @@
 // Whether the files of a group have been copied, before a step that needs them on the other nodes.
-import type { InferOutput } from "valibot";
+import { array, type InferOutput, string } from "valibot";
 import { HANDOVER_WAIT_MS } from "@systole/core";
-import type { OperatorRequest } from "@systole/core/ports";
+import { errorText, type OperatorRequest } from "@systole/core/ports";
+import type { Machine } from "../../kit/machine.js";
 import { pause, within } from "../../kit/time.js";
 import { groupOfMember } from "../../node/config/written-groups.js";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
+import { askNode } from "../../node/peers/ask-nodes.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { fingerprintOf, isInScope, type FileList, type Scope } from "./file-list.js";
 import { changedNames } from "./group-files.js";
@@ -16,31 +18,63 @@ const ASK_EVERY_MS = 250;
 
 /**
  * Makes a planned move wait for the automatic copy that is due, while the old node still serves. It waits before an operator's request, and before
- * this node prepares a handover, which a failback or `apply` may have begun. A copy that fails is a problem in the status, and holds nothing up.
+ * this node prepares a handover, which a failback or `apply` may have begun. A copy that fails holds nothing up, but commands warn of it.
  */
-export function holdPlannedMoves(
-  context: DaemonContext,
-  sourceOf: (group: string) => string | undefined,
-): void {
-  const { handle, model, machine } = context;
+export class DueCopies {
   /** By group. Its resources are prepared side by side, and share one wait. */
-  const waits = new Map<string, Promise<unknown>>();
-  const copied = async (isMeant: (group: string, source: string) => boolean): Promise<void> => {
-    const due = (model().sync ?? []).flatMap(({ group, copy }) => {
-      const source = sourceOf(group);
-      if (copy !== "auto" || source === undefined || !isMeant(group, source)) return [];
-      const wait =
-        waits.get(group) ??
-        within(machine.clock, HANDOVER_WAIT_MS, new AbortController().signal, (signal) =>
-          whyNotCopied(group, [source], context, signal),
-        ).finally(() => waits.delete(group));
-      waits.set(group, wait);
-      return wait;
+  private readonly waits = new Map<string, Promise<string | undefined>>();
+
+  constructor(
+    private readonly context: DaemonContext,
+    private readonly sourceOf: (group: string) => string | undefined,
+  ) {
+    const { handle, model } = context;
+    handle.beforeMoves.add(async (request) => {
+      await this.ended((group) => mayMove(request, sourceOf(group) === model().self));
     });
-    await Promise.allSettled(due);
-  };
-  handle.beforeMoves.add((request) => copied((_, source) => mayMove(request, source === model().self)));
-  handle.beforeHandovers.add((resource) => copied((group) => group === groupOfMember(model(), resource)));
+    handle.beforeHandovers.add(async (resource) => {
+      await this.ended((group) => group === groupOfMember(model(), resource));
+    });
+  }
+
+  /** Resolves to a sentence for each copy that has not succeeded. Never rejects. */
+  async ended(isMeant: (group: string) => boolean): Promise<readonly string[]> {
+    const rules = (this.context.model().sync ?? []).filter(
+      ({ group, copy }) => copy === "auto" && isMeant(group),
+    );
+    const reasons = await Promise.all(rules.map(({ group }) => this.waits.get(group) ?? this.wait(group)));
+    return rules.flatMap(({ group }, at) =>
+      reasons[at] ? `files of ${group} are not copied: ${reasons[at]}` : [],
+    );
+  }
+
+  private wait(group: string): Promise<string | undefined> | undefined {
+    const { context, waits } = this;
+    const source = this.sourceOf(group);
+    if (source === undefined) return undefined;
+    const wait = within(context.machine.clock, HANDOVER_WAIT_MS, new AbortController().signal, (signal) =>
+      whyNotCopied(group, [source], context, signal).then((reason) => reason ?? ""),
+    )
+      .then((reason) => reason ?? "the copy is still under way", errorText)
+      .finally(() => waits.delete(group));
+    waits.set(group, wait);
+    return wait;
+  }
+}
+
+/** For a command that is about to move these groups: what the next node would lack. */
+export async function copyWarnings(
+  machine: Machine,
+  runDir: string,
+  self: string,
+  groups: readonly string[],
+): Promise<readonly string[]> {
+  const question: Question = { ask: "await", groups: [...groups] };
+  const asked = await askNode(machine, runDir, self, "sync", question, 2 * HANDOVER_WAIT_MS).catch(
+    () => undefined,
+  );
+  const answer = asked && checked(asked, array(string()));
+  return answer?.ok ? answer.value : [];
 }
 
 function mayMove(request: OperatorRequest, isHere: boolean): boolean {

@@ -23,7 +23,7 @@ import {
   byPath,
 } from "./file-list.js";
 import { heldBack, withFormer } from "./held-back.js";
-import { listenProblem } from "./listen-test.js";
+import { listenProblem, type Listens } from "./listen-test.js";
 import { placeFiles, removeTemporaries } from "./place-files.js";
 import type { Service, ServicePrograms } from "./service-test.js";
 import { stillReplaced, lostBy, saveFound, setAside } from "./set-aside.js";
@@ -36,7 +36,7 @@ import { writtenAmong } from "./written-files.js";
 interface GroupFilesInit {
   readonly self: string;
   readonly store: VersionStore;
-  readonly programs: Pick<ServicePrograms, "run" | "trial" | "unproven" | "listens">;
+  readonly programs: Pick<ServicePrograms, "run" | "trial" | "unproven" | "listens" | "machineAddresses">;
   /** Begins to restart the service if it runs here without clients. `later`: when the cluster runs it here. */
   readonly restartsSpare?: () => "now" | "later" | undefined;
   readonly log: Logger;
@@ -142,7 +142,7 @@ export class GroupFiles {
       const failure =
         (await certificateProblem(this.machine, files, changesBetween(before, files).changed)) ??
         (await programs.run("test", service)) ??
-        (cause === "choice" ? undefined : listenProblem(store.record.listens, listens, service.group, self));
+        (cause === "choice" ? undefined : this.whyNotListening(service, listens));
       if (failure !== undefined)
         throw refusal(
           `the files of ${self} fail their test, so a failover would serve ${last === undefined ? "the next node's own" : earlierFiles(changes)}: ${failure}`,
@@ -216,6 +216,7 @@ export class GroupFiles {
         found,
         replacedEdits,
         isOwn: false,
+        listens: await this.init.programs.listens(service),
       });
       const [offered, skipped] = [byPath(files), before.filter(({ kind }) => kind === "skipped")];
       this.isIncomplete =
@@ -259,6 +260,12 @@ export class GroupFiles {
   /** The files of this node's version. */
   async versionFiles(): Promise<FileList> {
     return (await this.store.current())?.files ?? [];
+  }
+
+  private whyNotListening({ group }: Service, listens: Listens): string | undefined {
+    const { store, programs, self } = this.init;
+    const problem = listenProblem(store.record.listens, listens, programs.machineAddresses());
+    return problem && `${problem}; if that is intended, run ${advised`systole sync ${group} --from ${self}`}`;
   }
 
   /** The entries whose owner this machine lacks, as skipped ones. */

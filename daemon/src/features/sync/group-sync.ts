@@ -119,7 +119,7 @@ export class GroupSync {
   }
 
   async answer(
-    question: Exclude<Question, { ask: "groups" | "list" | "show" }>,
+    question: Exclude<Question, { ask: "groups" | "list" | "show" | "await" }>,
     from: string,
   ): Promise<unknown> {
     const { store, needsReload, isIncomplete } = this.files;

@@ -113,6 +113,16 @@ export class ServicePrograms {
     return found;
   }
 
+  /** Those of its interfaces that the configuration does not know, such as that of a second card. `per-node` deals with that of the node. */
+  machineAddresses(): readonly string[] {
+    const { resources, nodeAddresses = {}, self } = this.model();
+    const words = resources.flatMap(({ args, parameters }) => [...args, ...Object.values(parameters)]);
+    const known = new Set([...words.map((word) => word.split("/")[0]), ...(nodeAddresses[self] ?? [])]);
+    return Object.values(this.machine.system.interfaces())
+      .flatMap((held = []) => held)
+      .flatMap(({ address, internal }) => (internal || known.has(address) ? [] : address));
+  }
+
   /** Such an agent is not asked to test files, and the program under `reload` replaces its own. */
   private hasNoTest(agent: string): boolean {
     return this.agentOf(agent)?.loadedAtMs !== undefined;

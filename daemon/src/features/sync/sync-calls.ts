@@ -38,6 +38,8 @@ export const Question = v.variant("ask", [
     isSyncedOnly: v.optional(v.boolean()),
   }),
   v.object({ ask: v.literal("show"), group, paths: v.pipe(v.array(Path), v.maxLength(MAX_SHOWN_FILES)) }),
+  /** Answered when the copies that are due have ended: a sentence for each of these groups whose files the peers lack. */
+  v.object({ ask: v.literal("await"), groups: v.array(group) }),
   v.object({ ask: v.literal("state"), group }),
   v.object({ ask: v.literal("fetch"), group, pieces: Pieces }),
   /** The called node fetches this version from the caller. */

@@ -15,7 +15,7 @@ import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { ExpiredCertificates } from "../../node/status/expired-certificates.js";
 import type { Alert } from "../../node/status/status-schema.js";
-import { holdPlannedMoves } from "./await-copy.js";
+import { DueCopies } from "./await-copy.js";
 import { MAX_SHOWN_BYTES, PEM_NAME, shownOf } from "./certificates.js";
 import {
   byPath,
@@ -73,6 +73,7 @@ class SyncTask implements DaemonTask {
   /** By group, between two scans: begins the next one. */
   private readonly nextScans = new Map<string, () => void>();
   private readonly scanner: Scanner;
+  private readonly due: DueCopies;
   private readonly stores = new Map<string, VersionStore>();
   private readonly endListening: () => void;
 
@@ -85,7 +86,7 @@ class SyncTask implements DaemonTask {
       this.agentOf,
       context.model,
     );
-    holdPlannedMoves(context, (group) => this.sourceOf(group));
+    this.due = new DueCopies(context, (group) => this.sourceOf(group));
     context.handle.problemSources.add(() => this.alerts());
     // Changes that the first scan after a takeover finds count as made on a standby, so that scan must not wait.
     this.endListening = context.events.listen((entry) => {
@@ -126,6 +127,7 @@ class SyncTask implements DaemonTask {
 
   async answer(question: Question, from: string, signal: AbortSignal): Promise<unknown> {
     if (question.ask === "groups") return this.described();
+    if (question.ask === "await") return this.due.ended((group) => question.groups.includes(group));
     if (question.ask === "show") return this.show(question.group, question.paths, signal);
     if (question.ask === "list") {
       const { group, paths, unless, isSyncedOnly } = question;

@@ -57,6 +57,7 @@ async function pair(keeping = "") {
         run: async (step) => (world.failing === `${step} on ${self}` ? "no" : undefined),
         unproven: async () => (world.failing === `load on ${self}` ? "not loaded" : undefined),
         listens: async () => ({}),
+        machineAddresses: () => [],
         trial: async () => ({ kind: "impossible", reason: "no mounts" }),
       },
     });
