@@ -29,6 +29,7 @@ const MODULES = [
 const FILES: Readonly<Record<string, readonly [type: string, place: () => string]>> = {
   "/page/page.css": ["text/css; charset=utf-8", () => own("page.css")],
   ...Object.fromEntries(MODULES.map((name) => [`/page/${name}.js`, [SCRIPT, () => own(`dist/${name}.js`)]])),
+  "/page/command-lines.js": [SCRIPT, () => installed("@systole/core/command-lines")],
   "/page/preact.js": [SCRIPT, () => installed("preact")],
   "/page/preact-hooks.js": [SCRIPT, () => installed("preact/hooks")],
   "/page/preact-jsx.js": [SCRIPT, () => installed("preact/jsx-runtime")],
