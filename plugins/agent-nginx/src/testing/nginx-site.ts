@@ -72,8 +72,11 @@ export async function openSite(): Promise<NginxSite> {
     configure: (options = {}) => writeFile(file, configurationText(directory, port, options)),
     masterPid: async () => Number(await readFile(pidFile, "utf8")),
     async close() {
-      for (const pid of await nginxOf(directory)) killQuietly(pid);
-      while ((await nginxOf(directory)).length > 0) await new Promise((resolve) => setTimeout(resolve, 5));
+      // The master may start another worker before it is killed.
+      for (let pids = await nginxOf(directory); pids.length > 0; pids = await nginxOf(directory)) {
+        for (const pid of pids) killQuietly(pid);
+        await new Promise((resolve) => setTimeout(resolve, 5));
+      }
       await rm(directory, { recursive: true, force: true });
     },
   };
