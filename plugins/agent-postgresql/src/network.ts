@@ -2,9 +2,10 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
-import { BlockList, isIP, SocketAddress } from "node:net";
+import { BlockList, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { type Clock, Mutex, type ReplicaNetwork } from "@systole/sdk";
+import { canonicalAddress } from "@systole/sdk/node";
 
 /** Routes may change at any time. */
 const LOOK_AGAIN_MS = 5000;
@@ -58,11 +59,9 @@ function sorted(addresses: readonly string[]): readonly string[] {
   return [...new Set(addresses.filter((address) => isIP(address) !== 0).map(plainAddress))].toSorted();
 }
 
-/** An address as the kernel writes it, without a zone. A name stays as it is. */
+/** The canonical spelling of an address, without its zone. A name stays as it is. */
 export function plainAddress(text: string): string {
-  return isIP(text) === 6
-    ? new SocketAddress({ address: text.replace(/%.*/, ""), family: "ipv6" }).address
-    : text;
+  return isIP(text) === 6 ? canonicalAddress(text.replace(/%.*/, "")) : text;
 }
 
 /** Connecting a UDP socket only looks up the route, and sends nothing. */

@@ -15,7 +15,7 @@ import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { managedIn } from "../../node/plugins/lone-setup.js";
 import { loadFoundFiles } from "../sync/index.js";
-import type { NewNode } from "./new-node.js";
+import { datedName, type NewNode } from "./new-node.js";
 import { filesOf } from "./offer.js";
 
 export interface GiveBackOptions extends NodeDirectories {
@@ -51,10 +51,7 @@ export async function giveBack(
   const services = model === undefined ? [] : [...(await managedIn(machine, model))];
   const { restoreFoundFiles, saveLastCopies } = await loadFoundFiles();
   const keepsFiles = keepFiles || isLast || areUnreachable;
-  const saved = join(
-    stateDir,
-    `saved-${new Date(machine.clock.wallMs()).toISOString().replaceAll(/[-:]|\..*/g, "")}`,
-  );
+  const saved = join(stateDir, datedName("saved", machine));
   if (areUnreachable && !isLast) await saveConfiguration(machine, resolve(haDir), saved);
   // The restored files may be those of a cluster that had deleted this machine before it joined again.
   do {

@@ -43,6 +43,11 @@ const LOOK_EVERY_MS = 100;
 const KEPT_STATE = /^(journal|generation|former-|saved-|systole\.log|taken-units)/;
 const AGREED_FILES = ["systole.yaml.agreed", "quorum.agreed"];
 
+/** The name of a folder for files that are set aside, such as `former-20260131T120000`. */
+export function datedName(prefix: "former" | "saved", { clock }: Machine): string {
+  return `${prefix}-${new Date(clock.wallMs()).toISOString().replaceAll(/[-:]|\..*/g, "")}`;
+}
+
 export class NewNode {
   private readonly undoing: (() => Promise<unknown>)[] = [];
   private readonly units: SystemdUnits;
@@ -55,7 +60,7 @@ export class NewNode {
     private readonly terminal: Terminal,
     private readonly signal: AbortSignal,
   ) {
-    this.former = `former-${new Date(machine.clock.wallMs()).toISOString().replaceAll(/[-:]|\..*/g, "")}`;
+    this.former = datedName("former", machine);
     this.units = new SystemdUnits(machine.processes, machine.clock, silent);
     this.logPath = join(places.stateDir, "systole.log");
   }

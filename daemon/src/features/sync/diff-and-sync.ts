@@ -13,7 +13,13 @@ import {
   jsonText,
 } from "../../kit/terminal.js";
 import type { OperateOptions } from "../../node/control/operate.js";
-import { differingFiles, SyncClient, type Comparison, type FileDifference } from "./differing-files.js";
+import {
+  differingFiles,
+  equalNodes,
+  SyncClient,
+  type Comparison,
+  type FileDifference,
+} from "./differing-files.js";
 import { refusal } from "./file-list.js";
 import { MAX_SHOWN_FILES, namedReason, Results, FileContents, State, valueOf } from "./sync-calls.js";
 
@@ -46,7 +52,7 @@ export async function diff(
 
 async function printComparison(comparison: Comparison, client: SyncClient, out: Output): Promise<void> {
   const { group = "", reference, compared, differences, unanswered, problems, isSynced } = comparison;
-  const equal = compared.filter((node) => !differences.some((one) => one.node === node));
+  const equal = equalNodes(comparison);
   const verdict = comparison.entries === 0 ? "there are no files to compare" : "the files are equal";
   if (equal.length > 1) print(out, `${group}: ${verdict} on ${equal.join(", ")}`);
   if (compared.length === 1) print(out, `${group}: there is no node to compare ${reference} with`);

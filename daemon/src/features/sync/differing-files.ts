@@ -61,6 +61,11 @@ export async function differingFiles(
   ];
 }
 
+/** The nodes whose files equal the reference's, including the reference. */
+export function equalNodes({ compared, differences }: Comparison): readonly string[] {
+  return compared.filter((node) => !differences.some((one) => one.node === node));
+}
+
 /** Asks the service `sync` of any node through the daemon of this machine. */
 export class SyncClient {
   groups: Groups = [];

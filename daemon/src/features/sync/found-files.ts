@@ -3,7 +3,7 @@
 import { dirname, join } from "node:path";
 import type { Machine } from "../../kit/machine.js";
 import { timeLimit } from "../../kit/time.js";
-import { differingFiles } from "./differing-files.js";
+import { differingFiles, equalNodes } from "./differing-files.js";
 import { changedPaths, type Entry, type FileList, isInScope, type Scope } from "./file-list.js";
 import { filledIn } from "./own-values.js";
 import { placeFiles } from "./place-files.js";
@@ -35,8 +35,9 @@ export async function restoreFoundFiles(
 /** The groups whose files a peer has exactly as this node does. It asks through the daemon, which must still be a member. */
 export async function groupsOnPeers(machine: Machine, runDirectory: string, self: string): Promise<string[]> {
   const comparisons = await differingFiles(machine, runDirectory).catch(() => []);
-  return comparisons.flatMap(({ group, compared, differences }) => {
-    const equal = compared.filter((node) => !differences.some((one) => one.node === node));
+  return comparisons.flatMap((comparison) => {
+    const { group } = comparison;
+    const equal = equalNodes(comparison);
     return group !== undefined && equal.includes(self) && equal.length > 1 ? group : [];
   });
 }
