@@ -139,7 +139,7 @@ export interface ServiceNeeds {
   readonly configuration: readonly string[];
   /** Where it keeps what clients would miss on another node. It is never copied. */
   readonly data: readonly string[];
-  /** Those of `data` that have only programs or pages which root has put there. `init` and `add` refuse a service with any other data. */
+  /** The paths in `data` that contain only programs or pages that root has installed. `init` and `add` refuse a service with any other data. */
   readonly installed?: readonly string[];
   /** Configuration that only a file of another account than root names. It is shown to the operator, who decides whether it is copied. */
   readonly withheld?: readonly string[];

@@ -49,7 +49,7 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
   server: [
     {
       names: ["listen_addresses"],
-      why: "it has your addresses, those of the node, and the VIPs of the database",
+      why: "it lists your addresses, the node's addresses, and the database's VIPs",
     },
     {
       names: ["ssl"],
@@ -126,7 +126,7 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
   default: [
     {
       subject: "a limit for Systole's own slots",
-      why: "a quarter of the disk, unless you set `max_slot_wal_keep_size`. A standby that falls further behind is copied anew",
+      why: "a quarter of the disk, unless you set `max_slot_wal_keep_size`. A standby that falls further behind needs a full copy",
     },
     { names: ["wal_keep_size"], why: "4 % of the disk, at most 512 MB, for a rewind" },
   ],
@@ -170,7 +170,7 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
     {
       names: ["max_replication_slots"],
       warns: (value) => Number(value) < 2,
-      why: "a standby that was away is copied anew, unless there is a slot for each node",
+      why: "a standby that was away needs a full copy, unless there is a slot for each node",
     },
     {
       names: ["synchronous_commit"],
@@ -186,7 +186,7 @@ export const CONTRACT: Readonly<Record<keyof typeof RULES, readonly Term[]>> = {
     {
       names: ["full_page_writes"],
       warns: is("off"),
-      why: "a former primary is copied anew instead of rewound unless it is on",
+      why: "a former primary needs a full copy instead of a rewind unless it is on",
     },
     {
       subject: "`pg_hba.conf`",

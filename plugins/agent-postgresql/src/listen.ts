@@ -1,4 +1,4 @@
-// The addresses on which the server listens: those of the operator's `listen_addresses`, those of its node, and the VIPs that may come to it.
+// The addresses on which the server listens: the operator's `listen_addresses`, the node's addresses, and the VIPs that may move to the node.
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { holderOf, openSockets, socketInodesOf } from "@systole/sdk/node";

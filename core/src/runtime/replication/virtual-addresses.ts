@@ -1,10 +1,10 @@
-// The VIPs through which clients reach a replicated resource. Those of unrelated groups may be on a network that must not reach it.
+// The VIPs through which clients reach a replicated resource. Other VIPs are left out, because their networks may be untrusted.
 import type { NodeCondition } from "../../ports/index.js";
 import { type ClusterModel, specOf } from "../cluster-model.js";
 
 /**
- * The addresses in the resource's group, in groups whose rules ask for its promotion score, and in those that are placed together with any of these.
- * Only its agent knows what a resource is, so this has the first argument or the `ip` of each, without a prefix length.
+ * Returns the VIPs of the related groups: the resource's own, groups whose rules use its promotion score, and groups placed together with a related group.
+ * The core cannot tell which resources are VIPs, so it returns each one's `ip` or first argument, without a prefix length. The agent picks the addresses.
  */
 export function virtualAddressesOf(resource: string, score: string, model: ClusterModel): readonly string[] {
   const { groups, placement } = model;
@@ -20,7 +20,7 @@ export function virtualAddressesOf(resource: string, score: string, model: Clust
   const pairs = (placement?.constraints ?? []).flatMap((one) =>
     one.kind === "together" && one.by === undefined ? [one.names.map(groupOf)] : [],
   );
-  // A set's iterator also visits what is added meanwhile.
+  // The loop also visits the groups that it adds, so it follows chains of `together`.
   for (const group of related)
     for (const other of pairs.filter((pair) => pair.includes(group)).flat()) related.add(other);
   return groups

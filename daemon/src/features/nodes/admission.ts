@@ -346,8 +346,7 @@ function expectOk({ ok, reason }: Answer): void {
   if (!ok) throw new Error(reason);
 }
 
-/** Answers the machine's questions about the plugins and files of the configuration, and returns its next other message. */
-/** One that fails is left out, and the machine's agent says what it could not check. */
+/** What each resource's agent tells the joining machine. A briefing that fails is left out, and the machine's agent says what it could not check. */
 async function briefingsOf(
   { machine, model, handle }: DaemonContext,
   signal: AbortSignal,
@@ -366,6 +365,7 @@ async function briefingsOf(
   return briefings;
 }
 
+/** Answers the machine's questions about the plugins and files of the configuration, and returns its next other message. */
 async function answerQuestions(
   context: DaemonContext,
   channel: Guest["channel"],

@@ -1,5 +1,5 @@
-// The files of a machine that leaves its cluster. It gets back those that it had before the first copy replaced them. The store of versions is deleted
-// afterwards, so whatever may be the last copy is first saved as plain files. No daemon may run.
+// The files of a machine that leaves its cluster. The files that the first copy replaced are restored. The store of versions is deleted
+// afterwards, so any version that may be the last copy is first saved as plain files. Saving and restoring need the daemon to be stopped.
 import { dirname, join } from "node:path";
 import type { Machine } from "../../kit/machine.js";
 import { timeLimit } from "../../kit/time.js";

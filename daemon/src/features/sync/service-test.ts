@@ -113,7 +113,7 @@ export class ServicePrograms {
     return found;
   }
 
-  /** Those of its interfaces that the configuration does not know, such as that of a second card. `per-node` deals with that of the node. */
+  /** This machine's addresses that the configuration does not list, such as a second card's. `per-node` handles the node's own address. */
   machineAddresses(): readonly string[] {
     const { resources, nodeAddresses = {}, self } = this.model();
     const words = resources.flatMap(({ args, parameters }) => [...args, ...Object.values(parameters)]);

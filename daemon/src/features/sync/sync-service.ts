@@ -206,7 +206,7 @@ class SyncTask implements DaemonTask {
     if (paths === undefined || problem !== undefined) return [];
     const remedy =
       unproven === undefined
-        ? `${advised`systole sync ${group} --from NODE`} copies those of one node`
+        ? `${advised`systole sync ${group} --from NODE`} copies that node's files to the others`
         : `${unproven}, or copy them as they are with ${advised`systole sync ${group}`}`;
     return [newAlert("files-differ", [group], { files: `the files of ${group}`, paths, group, remedy })];
   }
