@@ -65,6 +65,8 @@ function nodeCommands(
       (await import("./node/host/leftover-addresses.js")).reap(machine, options, terminal),
     );
   program.command("examine-configuration", { hidden: true }).action(async () => {
+    // A running daemon must not leave its groups to an installed program that would refuse to start.
+    (await import("./kit/supported.js")).expectSupported(machine.system);
     const { examine } = await import("./node/reconfigure/examine.js");
     await (
       await import("./kit/run-systole.js")

@@ -29,8 +29,7 @@ async function main(): Promise<void> {
   const args = process.argv.slice(2);
   if (args[0] === "run") {
     // bin/systole has chosen the runtime of the package, but a daemon of a package without one has started this process with its own.
-    if (process.execPath !== process.argv[0])
-      (await import("./linux/execute.js")).loadExecute()?.(process.env);
+    if (process.execPath !== process.argv[0]) (await import("./linux/execute.js")).execute(process.env);
     raisePriority();
     prepareV8();
     (await import("./linux/inherited-children.js")).reapInheritedChildren();

@@ -36,8 +36,8 @@ export const ERROR_CODES = [
   // A message of this node cannot be encoded: a field has an unknown type, a name has a forbidden character, or the nesting is too deep. Correct the
   // program that sends it. Malformed messages of other nodes are counted and dropped instead.
   "MESSAGE_INVALID",
-  // The daemon may not open ICMP or packet sockets, or can use neither `koffi` nor the programs `ip`, `arping` and `ping`. The message says what is
-  // missing: grant the permission or install the programs.
+  // The daemon may not open ICMP or packet sockets, or the native library koffi does not load. The message says what is
+  // missing: grant the permission, or install Systole again.
   "NETWORK_UNSUPPORTED",
   // The configuration of a plugin does not fit its schema, or the plugin takes none. Correct the value that the message names; the [README of the
   // plugin](../plugins) lists its options.

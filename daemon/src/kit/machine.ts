@@ -141,6 +141,8 @@ export interface System {
   monotonicMs(): number;
   /** Whether the kernel follows a time server. Undefined: unknown. */
   isClockSynchronised(): boolean | undefined;
+  /** Why no daemon can run on this machine, and what to do. Undefined: it can. */
+  whyUnsupported(): string | undefined;
   /** For people. */
   describe(): { kernel: string; load: number[]; memoryBytes: { total: number; free: number } };
   /** Fit for secrets. */

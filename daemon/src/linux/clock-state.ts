@@ -6,15 +6,9 @@ const TIME_ERROR = 5;
 /** More than `struct timex` has on any machine. All zero: the call only reads. */
 const TIMEX_BYTES = 512;
 
-/** Whether the kernel's clock is synchronised to a time server. Undefined: unknown, because koffi does not load or the system call fails. */
-export function isClockSynchronised(load = loadKoffi): boolean | undefined {
-  try {
-    const adjtimex = load().load("libc.so.6").func("int adjtimex(uint8_t *timex)") as (
-      timex: Buffer,
-    ) => number;
-    const state = adjtimex(Buffer.alloc(TIMEX_BYTES));
-    return state < 0 ? undefined : state !== TIME_ERROR;
-  } catch {
-    return undefined;
-  }
+/** Whether the kernel's clock is synchronised to a time server. Undefined: unknown, because the system call fails. */
+export function isClockSynchronised(): boolean | undefined {
+  const adjtimex = loadKoffi().load("libc.so.6").func("int adjtimex(uint8_t *timex)");
+  const state: number = adjtimex(Buffer.alloc(TIMEX_BYTES));
+  return state < 0 ? undefined : state !== TIME_ERROR;
 }

@@ -2,10 +2,11 @@
 import { NodeProcesses, NodeSelf } from "@systole/core/node";
 import { requestProblem } from "@systole/sdk/node";
 import type { Machine, Environment } from "../kit/machine.js";
+import { expectSupported } from "../kit/supported.js";
 import type { DaemonHost } from "../node/host/daemon-host.js";
-import { loadExecute } from "./execute.js";
+import { openDatagramSocket } from "./datagram-socket.js";
+import { execute } from "./execute.js";
 import { type LogOptions, openLog } from "./log.js";
-import { openNotifySocket } from "./notify-socket.js";
 import { openResources, stayingOpen } from "./open-resources.js";
 import { watchByPidfd } from "./pidfd.js";
 import { posixSpawn } from "./posix-spawn.js";
@@ -14,8 +15,9 @@ import { probe } from "./syn-probe.js";
 import { adaptV8ToLoad, noteResources, noteEvent } from "./v8-settings.js";
 import { Watchdog } from "./watchdog.js";
 
-/** A daemon must not fork, which blocks it. And what it needs in a failover is loaded now, because an upgrade may remove the files. */
+/** A daemon must not fork, which blocks it. And what it needs in a failover is loaded now, because an upgrade may remove the files. Throws as `expectSupported` does. */
 export function forDaemon(machine: Machine): Machine {
+  expectSupported(machine.system);
   const own = new NodeProcesses(posixSpawn(), watchByPidfd);
   return {
     ...machine,
@@ -34,9 +36,9 @@ export function linuxHost(environment: Environment = process.env, logOptions?: L
     self: new NodeSelf(),
     openLog: (choice, node, named) =>
       openLog(choice, { journald: { node, named, stream: environment["JOURNAL_STREAM"] }, ...logOptions }),
-    openNotifySocket,
+    openNotifySocket: openDatagramSocket,
     watchdog: (...device) => new Watchdog(...device),
-    loadExecute,
+    execute,
     onCrash(crashed) {
       process.on("uncaughtException", crashed);
       return () => void process.off("uncaughtException", crashed);

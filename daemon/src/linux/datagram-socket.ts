@@ -1,5 +1,5 @@
 // Sends datagrams to a Unix domain socket through koffi and the C library, because Node.js does not support such sockets.
-import type { Koffi } from "./koffi.js";
+import { loadKoffi } from "./koffi.js";
 
 export interface DatagramSocket {
   /** Returns the error as a sentence, or undefined. Never blocks. */
@@ -16,8 +16,9 @@ const FLAGS = 0x40 | 0x4000;
 /** `sun_path` of a socket address. */
 const LONGEST_PATH_BYTES = 107;
 
-/** `path`: that of a file, or `@` and a name in the abstract namespace. Throws if the C library cannot be used. */
-export function openDatagramSocket(path: string, koffi: Koffi): DatagramSocket {
+/** `path`: that of a file, or `@` and a name in the abstract namespace. Throws if no socket can be opened. */
+export function openDatagramSocket(path: string): DatagramSocket {
+  const koffi = loadKoffi();
   const library = koffi.load("libc.so.6");
   const socket = library.func("int socket(int domain, int type, int protocol)") as NumberCall;
   const sendto = library.func(

@@ -11,11 +11,9 @@ export function reapInheritedChildren(): void {
   const listed = orUndefined(() => readFileSync(`/proc/self/task/${process.pid}/children`, "latin1"));
   let children = listed?.match(/\d+/g)?.map(Number) ?? [];
   if (children.length === 0) return;
-  const waitpid = orUndefined(() =>
-    loadKoffi().load("libc.so.6").func("int waitpid(int pid, int *status, int options)"),
-  );
+  const waitpid = loadKoffi().load("libc.so.6").func("int waitpid(int pid, int *status, int options)");
   const reap = (): void => {
-    children = children.filter((pid) => waitpid?.(pid, null, WNOHANG) === 0);
+    children = children.filter((pid) => waitpid(pid, null, WNOHANG) === 0);
     if (children.length === 0) process.off("SIGCHLD", reap);
   };
   process.on("SIGCHLD", reap);

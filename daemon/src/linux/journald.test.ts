@@ -143,14 +143,10 @@ describe("a line of the log in the journal of systemd", () => {
 describe("a line that journald does not take", () => {
   const LINE = /^\S+Z info group\.added group=web\n$/;
 
-  const withoutKoffi = (): never => {
-    throw new Error("Cannot find module 'koffi'");
-  };
   const reasons: readonly (readonly [string, Partial<JournaldOptions>])[] = [
     ["stderr does not lead to the journal", { stream: "1:2" }],
     ["the daemon is not a service of systemd", { stream: undefined }],
     ["journald is missing", { socket: "/nowhere/socket" }],
-    ["koffi cannot be loaded", { load: withoutKoffi }],
   ];
 
   it.each(reasons)("goes to the console as text if %s", async (_why, options) => {

@@ -3,7 +3,6 @@
 import { fstatSync, realpathSync } from "node:fs";
 import { dirname } from "node:path";
 import { facilityNumber } from "@systole/api-heartbeat/syslog-facility";
-import { loadKoffi } from "./koffi.js";
 import { orUndefined } from "../kit/or-undefined.js";
 import { sanitize } from "../kit/terminal.js";
 import { entrySentence } from "@systole/sdk/daemon";
@@ -29,7 +28,6 @@ export interface JournaldOptions {
   readonly socket?: string;
   /** Where programs send what is meant for syslog. */
   readonly syslogSocket?: string;
-  readonly load?: typeof loadKoffi;
 }
 
 export interface Journald {
@@ -40,15 +38,15 @@ export interface Journald {
   close(): void;
 }
 
-/** Undefined if `descriptor` does not lead to the journal of systemd, or koffi does not load. `facility`: that of syslog, if it gets the log too. */
+/** Undefined if `descriptor` does not lead to the journal of systemd. `facility`: that of syslog, if it gets the log too. */
 export function openJournald(
   options: JournaldOptions,
   descriptor: number,
   facility: string | undefined,
 ): Journald | undefined {
-  const { stream, socket: path = "/run/systemd/journal/socket", load = loadKoffi } = options;
+  const { stream, socket: path = "/run/systemd/journal/socket" } = options;
   if (stream === undefined || stream !== identityOf(descriptor)) return undefined;
-  const socket = orUndefined(() => openDatagramSocket(path, load()));
+  const socket = orUndefined(() => openDatagramSocket(path));
   if (socket === undefined) return undefined;
   const servesSyslog = facility !== undefined && isBeside(options.syslogSocket ?? "/dev/log", path);
   const facilityField = servesSyslog ? { SYSLOG_FACILITY: String(facilityNumber(facility) / 8) } : {};

@@ -19,6 +19,7 @@ import type {
 } from "../kit/machine.js";
 import { orUndefined } from "../kit/or-undefined.js";
 import { isClockSynchronised } from "./clock-state.js";
+import { whyUnsupported } from "./koffi.js";
 import { PATIENT } from "./patient-connections.js";
 
 const builtIn = process.getBuiltinModule;
@@ -84,6 +85,7 @@ const system: System = {
   uptimeMs: () => builtIn("node:os").uptime() * 1000,
   monotonicMs: () => Number(process.hrtime.bigint()) / 1e6,
   isClockSynchronised,
+  whyUnsupported,
   describe() {
     const os = builtIn("node:os");
     return {

@@ -7,29 +7,25 @@ const SYS_PIDFD_OPEN = 434;
 
 let syscall: ((...args: number[]) => number | bigint) | undefined;
 
-/** See `Processes.watch`. Undefined: koffi is not installed, the kernel refuses, or there is no such process. */
+/** See `Processes.watch`. Undefined: the kernel refuses, or there is no such process. */
 export function watchByPidfd(pid: number, ended: () => void): (() => void) | undefined {
-  try {
-    const koffi = loadKoffi();
-    syscall ??= koffi.load(null).func("long syscall(long number, long pid, long flags)");
-    const fd = Number(syscall(SYS_PIDFD_OPEN, pid, 0));
-    if (fd < 0) return undefined;
-    let isOpen = true;
-    const close = (): void => {
-      if (!isOpen) return;
-      isOpen = false;
-      handle.close();
-      closeSync(fd);
-    };
-    const report = (): void => {
-      if (!isOpen) return;
-      close();
-      ended();
-    };
-    // koffi calls back outside of Node's callback scope, where promises would not continue. It holds the handle only weakly; `close` keeps it.
-    const handle = koffi.node.poll(fd, { readable: true }, () => void setImmediate(report));
-    return close;
-  } catch {
-    return undefined;
-  }
+  const koffi = loadKoffi();
+  syscall ??= koffi.load(null).func("long syscall(long number, long pid, long flags)");
+  const fd = Number(syscall(SYS_PIDFD_OPEN, pid, 0));
+  if (fd < 0) return undefined;
+  let isOpen = true;
+  const close = (): void => {
+    if (!isOpen) return;
+    isOpen = false;
+    handle.close();
+    closeSync(fd);
+  };
+  const report = (): void => {
+    if (!isOpen) return;
+    close();
+    ended();
+  };
+  // koffi calls back outside of Node's callback scope, where promises would not continue. It holds the handle only weakly; `close` keeps it.
+  const handle = koffi.node.poll(fd, { readable: true }, () => void setImmediate(report));
+  return close;
 }

@@ -30,7 +30,7 @@ const starts = new Semaphore(8);
 
 let loaded: CLibrary | undefined;
 
-/** Returns the function that starts a program. Undefined: koffi is not installed, or the C library lacks a function. */
+/** Returns the function that starts a program. Undefined: glibc is older than 2.29, and lacks a function. */
 export function posixSpawn(): ((start: ProgramStart) => Promise<Leader>) | undefined {
   try {
     const library = (loaded ??= new CLibrary(loadKoffi()));

@@ -38,7 +38,7 @@ export function keepPriority(
 ): void {
   if (deadMs < REAL_TIME_BELOW_MS) {
     if (schedule("real-time")) return log.info("daemon.real-time", { priority: REAL_TIME_PRIORITY });
-    const advice = "start it as root with koffi installed, or use a deadtime of 500 ms or more";
+    const advice = "start it as root, or use a deadtime of 500 ms or more";
     log.warn("daemon.not-real-time", { deadMs, advice });
   }
   // Otherwise all programs would inherit the daemon's priority.
@@ -61,16 +61,11 @@ function raiseSessionPriority(): void {
  * so they get a higher priority than ordinary programs too.
  */
 function scheduleThreads(policy: Policy): boolean {
-  try {
-    const koffi = loadKoffi();
-    const prototype = "int sched_setscheduler(int thread, int policy, const int *parameters)";
-    const call = koffi.load("libc.so.6").func(prototype) as (...words: unknown[]) => number;
-    const schedule = (thread: number, kind: number, priority: number): boolean =>
-      call(thread, kind | SCHED_RESET_ON_FORK, new Int32Array([priority])) === 0;
-    for (const thread of readdirSync("/proc/self/task").map(Number))
-      if (thread !== process.pid && schedule(thread, SCHED_OTHER, 0)) setNice(NICE, thread);
-    return policy === "real-time" ? schedule(0, SCHED_RR, REAL_TIME_PRIORITY) : schedule(0, SCHED_OTHER, 0);
-  } catch {
-    return false;
-  }
+  const prototype = "int sched_setscheduler(int thread, int policy, const int *parameters)";
+  const call = loadKoffi().load("libc.so.6").func(prototype) as (...words: unknown[]) => number;
+  const schedule = (thread: number, kind: number, priority: number): boolean =>
+    call(thread, kind | SCHED_RESET_ON_FORK, new Int32Array([priority])) === 0;
+  for (const thread of readdirSync("/proc/self/task").map(Number))
+    if (thread !== process.pid && schedule(thread, SCHED_OTHER, 0)) setNice(NICE, thread);
+  return policy === "real-time" ? schedule(0, SCHED_RR, REAL_TIME_PRIORITY) : schedule(0, SCHED_OTHER, 0);
 }

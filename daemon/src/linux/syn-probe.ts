@@ -5,7 +5,6 @@ import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ProbeResult, PROBE_MS } from "../kit/machine.js";
 import { loadKoffi } from "./koffi.js";
-import { orUndefined } from "../kit/or-undefined.js";
 
 /** The same error, if it comes sooner, is a firewall's. */
 const ARP_MS = 900;
@@ -36,22 +35,20 @@ let loaded: Libc | undefined;
 
 /** Never rejects. */
 export async function probe(address: string, port: number): Promise<ProbeResult> {
-  const libc = (loaded ??= orUndefined(load));
+  const libc = (loaded ??= load());
   const family = isIPv6(address) ? AF_INET6 : AF_INET;
-  const socket: number = libc?.socket(family, STREAM_NONBLOCK_CLOEXEC, 0) ?? -1;
-  if (libc === undefined || socket < 0) return "unknown";
-  try {
-    libc.setsockopt(socket, IPPROTO_TCP, TCP_DEFER_ACCEPT, Int32Array.of(1), 4);
-    libc.setsockopt(socket, SOL_SOCKET, SO_LINGER, Int32Array.of(1, 0), 8);
-    // struct sockaddr_in, or sockaddr_in6.
-    const target = Buffer.from(Uint16Array.from({ length: 14 }, (_, at) => (at === 0 ? family : 0)).buffer);
-    target.writeUInt16BE(port, 2);
-    if (libc.pton(family, address, target.subarray(family === AF_INET ? 4 : 8)) !== 1) return "unknown";
-    const isBegun = libc.connect(socket, target, target.length) === 0 || libc.errno() === EINPROGRESS;
-    return isBegun ? await outcome(libc, socket) : "unknown";
-  } finally {
-    libc.close(socket);
-  }
+  const socket: number = libc.socket(family, STREAM_NONBLOCK_CLOEXEC, 0);
+  if (socket < 0) return "unknown";
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => libc.close(socket));
+  libc.setsockopt(socket, IPPROTO_TCP, TCP_DEFER_ACCEPT, Int32Array.of(1), 4);
+  libc.setsockopt(socket, SOL_SOCKET, SO_LINGER, Int32Array.of(1, 0), 8);
+  // struct sockaddr_in, or sockaddr_in6.
+  const target = Buffer.from(Uint16Array.from({ length: 14 }, (_, at) => (at === 0 ? family : 0)).buffer);
+  target.writeUInt16BE(port, 2);
+  if (libc.pton(family, address, target.subarray(family === AF_INET ? 4 : 8)) !== 1) return "unknown";
+  const isBegun = libc.connect(socket, target, target.length) === 0 || libc.errno() === EINPROGRESS;
+  return isBegun ? await outcome(libc, socket) : "unknown";
 }
 
 async function outcome(libc: Libc, socket: number): Promise<ProbeResult> {

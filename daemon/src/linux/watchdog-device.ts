@@ -66,26 +66,22 @@ export function openDevice(path: string, wantedSeconds: number): OpenDevice {
   });
   if (fstatSync(descriptor).isFIFO())
     return { descriptor, kind: "stand-in", timeoutSeconds: wantedSeconds, flaw: undefined };
-  try {
-    const ioctl = loadKoffi().load(null).func("int ioctl(int fd, unsigned long request, void *argument)");
-    const [support, seconds] = [new Uint32Array(10), Int32Array.of(wantedSeconds)];
-    if (ioctl(descriptor, WDIOC_GETSUPPORT, support) !== 0) return other(`${path} is not a watchdog`);
-    const [identity = ""] = Buffer.from(support.buffer, IDENTITY_AT).toString("latin1").split("\0");
-    const expiries = expiriesOf(identity);
-    seconds[0] = Math.min(wantedSeconds, Math.floor(Math.max(wantedSeconds, LONGEST_SECONDS) / expiries));
-    // A device may refuse the value, or round it.
-    ioctl(descriptor, WDIOC_SETTIMEOUT, seconds);
-    if (ioctl(descriptor, WDIOC_GETTIMEOUT, seconds) !== 0) return other(`${path} does not tell its timeout`);
-    const flaw = flawOf(path, {
-      identity,
-      hasMagicClose: ((support[0] ?? 0) & WDIOF_MAGICCLOSE) !== 0,
-      isGuest: /^flags\b.* hypervisor\b/m.test(textOf("/proc/cpuinfo") ?? ""),
-      ipmiAction: textOf(`${IPMI_PARAMETERS}/action`),
-    });
-    return { descriptor, kind: "watchdog", driver: identity, timeoutSeconds: seconds[0] * expiries, flaw };
-  } catch (error) {
-    return other(`the native library koffi is needed to ask ${path} for its timeout: ${errorText(error)}`);
-  }
+  const ioctl = loadKoffi().load(null).func("int ioctl(int fd, unsigned long request, void *argument)");
+  const [support, seconds] = [new Uint32Array(10), Int32Array.of(wantedSeconds)];
+  if (ioctl(descriptor, WDIOC_GETSUPPORT, support) !== 0) return other(`${path} is not a watchdog`);
+  const [identity = ""] = Buffer.from(support.buffer, IDENTITY_AT).toString("latin1").split("\0");
+  const expiries = expiriesOf(identity);
+  seconds[0] = Math.min(wantedSeconds, Math.floor(Math.max(wantedSeconds, LONGEST_SECONDS) / expiries));
+  // A device may refuse the value, or round it.
+  ioctl(descriptor, WDIOC_SETTIMEOUT, seconds);
+  if (ioctl(descriptor, WDIOC_GETTIMEOUT, seconds) !== 0) return other(`${path} does not tell its timeout`);
+  const flaw = flawOf(path, {
+    identity,
+    hasMagicClose: ((support[0] ?? 0) & WDIOF_MAGICCLOSE) !== 0,
+    isGuest: /^flags\b.* hypervisor\b/m.test(textOf("/proc/cpuinfo") ?? ""),
+    ipmiAction: textOf(`${IPMI_PARAMETERS}/action`),
+  });
+  return { descriptor, kind: "watchdog", driver: identity, timeoutSeconds: seconds[0] * expiries, flaw };
 }
 
 /** Whether the device can never be disarmed once it was opened. False where the kernel does not tell. */

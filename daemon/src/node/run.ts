@@ -125,7 +125,7 @@ async function serve(parts: Parts): Promise<number> {
     sockets = await openSockets(parts);
     const running = (handle = await startNode(parts, systemd, stopping.signal));
     const restart = (how?: Restart) =>
-      replaceDaemon(machine, host.loadExecute(), { ...succession(running, how), environment });
+      replaceDaemon(machine, host, { ...succession(running, how), environment });
     services = attach(parts, sockets, running, restart);
     if (stopping.signal.aborted) void leave();
     else if (reloadWanted) reload();

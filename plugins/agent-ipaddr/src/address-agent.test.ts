@@ -146,7 +146,10 @@ describe("the address agent", () => {
     });
 
     it("keeps an address that cannot be announced, and logs this", async () => {
-      network.failing = { operation: "announce", error: new SystoleError("ADDRESS_FAILED", "no arping") };
+      network.failing = {
+        operation: "announce",
+        error: new SystoleError("ADDRESS_FAILED", "no packet socket"),
+      };
       expect(await agent.start(VIP, signal)).toEqual(running);
       expect(logged).toContain("address.announce-failed");
     });

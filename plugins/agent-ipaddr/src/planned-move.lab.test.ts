@@ -1,7 +1,6 @@
 // Planned moves between two hosts with the network of Linux, in front of a client with a download, a kept connection and new connections. Needs root,
 // and the built programs.
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { Answers, Counts } from "./testing/move-programs.js";
 import { canMakeSegment, type HostName, type HostProgram, Segment } from "./testing/segment.js";
@@ -164,13 +163,10 @@ describe.skipIf(!canMakeSegment)("the drain", () => {
   beforeEach(() => segment.build());
   afterEach(() => segment.remove());
 
-  const daemon = (host: HostName, drainMs = LONG_DRAIN_MS, backend = "auto"): Promise<HostProgram> =>
-    segment.start(host, "node", String(PATIENT_GUARD_MS), String(drainMs), backend);
-  async function node(host: HostName, drainMs?: number, backend?: string): Promise<HostProgram> {
-    const [, program] = await Promise.all([
-      segment.start(host, "serve", host),
-      daemon(host, drainMs, backend),
-    ]);
+  const daemon = (host: HostName, drainMs = LONG_DRAIN_MS): Promise<HostProgram> =>
+    segment.start(host, "node", String(PATIENT_GUARD_MS), String(drainMs));
+  async function node(host: HostName, drainMs?: number): Promise<HostProgram> {
+    const [, program] = await Promise.all([segment.start(host, "serve", host), daemon(host, drainMs)]);
     return program;
   }
   async function move(from: HostProgram, to: HostProgram, resource = RESOURCE): Promise<void> {
@@ -254,14 +250,14 @@ describe.skipIf(!canMakeSegment)("the drain", () => {
       chain post { type nat hook postrouting priority 100; ct status dnat masquerade; };`;
     segment.run(host, "nft", `table ${ip} published { ${chains} }`);
   }
-  async function publishingNodes(address: string, drainMs: number, backend: string) {
+  async function publishingNodes(address: string, drainMs: number) {
     for (const host of ["a", "b"] as const) publish(host, address);
     const server = segment.start("d", "serve", "d");
-    return await Promise.all([daemon("a", drainMs, backend), daemon("b", drainMs), server]);
+    return await Promise.all([daemon("a", drainMs), daemon("b", drainMs), server]);
   }
 
   it("waits for a download and a kept connection that the kernel translates, also after a move back", async () => {
-    const [a, b] = await publishingNodes(ADDRESS, LONG_DRAIN_MS, "auto");
+    const [a, b] = await publishingNodes(ADDRESS, LONG_DRAIN_MS);
     await a.ask(`start ${RESOURCE}`);
     const client = await segment.start("c", "ask", ADDRESS);
     await move(a, b);
@@ -277,33 +273,14 @@ describe.skipIf(!canMakeSegment)("the drain", () => {
     expect(a.complaints).toContain("address.drained");
   });
 
-  it.for([
-    ["fd77::10", "auto", "fd77::10/64/eth0"],
-    ["fd77::10", "programs", "fd77::10/64/eth0"],
-  ] as const)(
-    "counts translated connections to %s at its limit (%s)",
-    async ([address, backend, resource], { skip }) => {
-      if (backend === "programs" && !existsSync("/proc/net/nf_conntrack")) skip();
-      const [a, b] = await publishingNodes(address, 300, backend);
-      await a.ask(`start ${resource}`);
-      await segment.start("c", "keep", address, "50");
-      await move(a, b, resource);
-      await a.ask(`drain ${resource}`);
-      await expect.poll(() => a.complaints).toMatch(/address\.drain-expired .*"ended":0,"cut":10,/u);
-    },
-  );
-
-  it.each([
-    [ADDRESS, RESOURCE],
-    ["fd77::10", "fd77::10/64/eth0"],
-  ])("of %s works on a next node without koffi", async (address, resource) => {
-    const [a, b] = await Promise.all([node("a"), node("b", LONG_DRAIN_MS, "programs")]);
+  it("counts translated connections at its limit", async () => {
+    const [address, resource] = ["fd77::10", "fd77::10/64/eth0"];
+    const [a, b] = await publishingNodes(address, 300);
     await a.ask(`start ${resource}`);
-    const client = await segment.start("c", "keep", address, "10");
+    await segment.start("c", "keep", address, "50");
     await move(a, b, resource);
-    for (const { lost, by } of (await client.ask("end")) as Counts[])
-      expect([lost, Object.keys(by)]).toEqual([0, ["a"]]);
-    expect(segment.rules("b")).toContain(`ether daddr set ${segment.mac("a")}`);
+    await a.ask(`drain ${resource}`);
+    await expect.poll(() => a.complaints).toMatch(/address\.drain-expired .*"ended":0,"cut":10,/u);
   });
 });
 

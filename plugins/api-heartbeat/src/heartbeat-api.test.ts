@@ -239,9 +239,3 @@ it("does not listen while the node is not active", async () => {
   fixture.cluster.situation = { ...SITUATION, nodes: [nodeView("alpha", { state: "up" })] };
   expect(await fixture.signOnCasual()).toBeUndefined();
 });
-
-it("reports that it is off if the kernel cannot report credentials", async () => {
-  const fixture = await open({}, { ok: false, reason: "koffi does not load" });
-  expect(fixture.logged).toEqual(["api.off"]);
-  expect(await fixture.signOnCasual()).toBeUndefined();
-});

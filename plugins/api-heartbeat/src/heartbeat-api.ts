@@ -14,7 +14,7 @@ import {
   textField,
   textMessage,
 } from "@systole/sdk";
-import { type AccessTables, type CredentialsLoad, checkSignOn, signOnAnswer } from "./sign-on.js";
+import { type AccessTables, type AskCredentials, checkSignOn, signOnAnswer } from "./sign-on.js";
 import { answersTo, withHeartbeatLinks, badRequest, ClientQueries, success, noticeOf } from "./answers.js";
 import { Client, FILTER_KEEP, listenAt } from "./client-socket.js";
 import { type ApiConfig, LIMITS } from "./api-config.js";
@@ -26,7 +26,7 @@ export interface ApiParts {
   readonly codec: MessageCodec;
   readonly log: Logger;
   readonly clock: Clock;
-  readonly credentials: CredentialsLoad;
+  readonly credentials: AskCredentials;
   readonly readAccess: () => AccessTables;
 }
 
@@ -68,9 +68,7 @@ export class HeartbeatApi implements Companion {
   }
 
   private async listen(): Promise<void> {
-    const { config, credentials, log } = this.parts;
-    if (!credentials.ok)
-      return this.reportOff(`the kernel cannot report the users of clients: ${credentials.reason}`);
+    const { config, log } = this.parts;
     this.tables = this.parts.readAccess();
     const server = createServer((socket) => this.connected(socket));
     server.maxConnections = LIMITS.clients;
@@ -86,7 +84,7 @@ export class HeartbeatApi implements Companion {
 
   private connected(socket: Socket): void {
     const { credentials, codec, clock } = this.parts;
-    const peer = credentials.ok ? credentials.ask(socket) : undefined;
+    const peer = credentials(socket);
     if (peer === undefined) return void socket.destroy();
     const events = {
       message: (client: Client, message: Message) => this.received(client, message),

@@ -99,21 +99,20 @@ it("returns the C library's numbers of syslog facilities", () => {
 });
 
 it.runIf(process.platform === "linux")("reads a client's credentials from the kernel", async () => {
-  const loaded = loadCredentials();
-  if (!loaded.ok) throw new Error(loaded.reason);
+  const ask = loadCredentials();
   const directory = mkdtempSync(join(tmpdir(), "systole-cred-"));
   const server = createServer();
   server.listen(join(directory, "socket"));
   await once(server, "listening");
   const client = connect(join(directory, "socket"));
-  const [accepted] = (await once(server, "connection")) as [Parameters<typeof loaded.ask>[0]];
-  expect(loaded.ask(accepted)).toEqual({
+  const [accepted] = (await once(server, "connection")) as [Parameters<typeof ask>[0]];
+  expect(ask(accepted)).toEqual({
     pid: process.pid,
     uid: process.getuid?.(),
     gid: process.getgid?.(),
   });
   accepted.destroy();
-  expect(loaded.ask(accepted)).toBeUndefined();
+  expect(ask(accepted)).toBeUndefined();
   client.destroy();
   server.close();
   rmSync(directory, { recursive: true });

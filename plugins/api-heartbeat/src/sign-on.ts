@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import { endianness } from "node:os";
-import { type Field, type Message, textField, errorText } from "@systole/sdk";
+import { type Field, type Message, textField } from "@systole/sdk";
 import { answer, text } from "./answers.js";
 import type { AccessRule, ApiConfig } from "./api-config.js";
 import { facilityNumber } from "./syslog-facility.js";
@@ -112,30 +112,19 @@ export interface Credentials {
   readonly gid: number;
 }
 
-type AskCredentials = (socket: Socket) => Credentials | undefined;
-
-export type CredentialsLoad =
-  | { readonly ok: true; readonly ask: AskCredentials }
-  | { readonly ok: false; readonly reason: string };
+export type AskCredentials = (socket: Socket) => Credentials | undefined;
 
 const SOL_SOCKET = 1;
 const SO_PEERCRED = 17;
 const UCRED_BYTES = 12;
 
 /** Loads koffi, by which the kernel is asked for the credentials of clients. */
-export function loadCredentials(): CredentialsLoad {
-  if (process.platform !== "linux") return { ok: false, reason: `the platform is ${process.platform}` };
-  try {
-    const koffi = createRequire(import.meta.url)("koffi") as Koffi;
-    const getsockopt = koffi
-      .load(null)
-      .func("int getsockopt(int fd, int level, int name, uint8_t *value, uint32_t *length)") as (
-      ...args: unknown[]
-    ) => number;
-    return { ok: true, ask: (socket) => credentialsOf(socket, getsockopt) };
-  } catch (error) {
-    return { ok: false, reason: `koffi does not load: ${errorText(error)}` };
-  }
+export function loadCredentials(): AskCredentials {
+  const koffi = createRequire(import.meta.url)("koffi") as Koffi;
+  const getsockopt = koffi
+    .load(null)
+    .func("int getsockopt(int fd, int level, int name, uint8_t *value, uint32_t *length)");
+  return (socket) => credentialsOf(socket, getsockopt);
 }
 
 function credentialsOf(socket: Socket, getsockopt: (...args: unknown[]) => number): Credentials | undefined {

@@ -16,8 +16,8 @@ describe.skipIf(!canMakeHosts)("claims of other hosts", () => {
     foreignMac = peer?.address ?? "";
   });
   beforeEach(() => {
-    network = new LinuxNetwork({ backend: "native" }, silent);
-    remote = new LinuxNetwork({ backend: "native" }, silent);
+    network = new LinuxNetwork(silent);
+    remote = new LinuxNetwork(silent);
     heard = [];
   });
   afterEach(async () => {

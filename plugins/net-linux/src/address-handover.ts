@@ -43,8 +43,8 @@ interface Place {
   readonly interface: string;
 }
 
-/** What a handover needs of a back end. */
-export interface HandoverBackEnd {
+/** What a handover needs of the kernel. */
+export interface HandoverKernel {
   readonly addresses: NetworkAddresses & Required<Pick<NetworkAddresses, "snapshot">>;
   readonly links: NetworkLinks;
   readonly announcements: Announcements;
@@ -57,7 +57,7 @@ export interface HandoverBackEnd {
 }
 
 export class LinuxHandover implements AddressHandover {
-  readonly #backEnd: () => HandoverBackEnd;
+  readonly #kernel: () => HandoverKernel;
   readonly #tables: HandoverTables;
   readonly #counts = Batches.of<string, number>(async (addresses) => {
     const connectionsOf = await this.#connections(addresses);
@@ -69,10 +69,10 @@ export class LinuxHandover implements AddressHandover {
   /** The addresses that Systole has not added, for each snapshot. */
   readonly #unmarked = new WeakMap<readonly HeldAddress[], readonly HeldAddress[]>();
 
-  constructor(backEnd: () => HandoverBackEnd, log: Logger) {
-    this.#backEnd = backEnd;
+  constructor(kernel: () => HandoverKernel, log: Logger) {
+    this.#kernel = kernel;
     this.#tables = new HandoverTables(
-      (listener) => backEnd().watchTables(listener),
+      (listener) => kernel().watchTables(listener),
       (addresses) => this.#connections(addresses),
       log,
     );
@@ -104,7 +104,7 @@ export class LinuxHandover implements AddressHandover {
     const sender = checkPlace({ ...place, address: await this.#otherAddress(place) }).ip;
     // A question or its answer can be lost, and a busy owner answers late.
     for (let question = 0; question < QUESTIONS; question += 1) {
-      const mac = await this.#backEnd().askOwner(checkPlace(place), sender, ANSWER_WITHIN_MS);
+      const mac = await this.#kernel().askOwner(checkPlace(place), sender, ANSWER_WITHIN_MS);
       if (mac !== undefined) return mac;
     }
     return undefined;
@@ -115,7 +115,7 @@ export class LinuxHandover implements AddressHandover {
       address: scoped(place),
       silence: await this.#silence(place, ownerMac),
     });
-    this.#backEnd().announcements.cancel(announcementKey(place));
+    this.#kernel().announcements.cancel(announcementKey(place));
   }
 
   /** Without `former`, the forwarding of an earlier move goes on. */
@@ -163,7 +163,7 @@ export class LinuxHandover implements AddressHandover {
     const ip = parseIp(address);
     if (ip === undefined) return 0;
     // A kernel without sock_diag does not list its sockets.
-    return await this.#backEnd()
+    return await this.#kernel()
       .endBetweenRequests(ip, withinMs, signal)
       .catch(() => 0);
   }
@@ -176,13 +176,13 @@ export class LinuxHandover implements AddressHandover {
   /** Those of this host's sockets, and those that the kernel translates. Its tables do not tell zones apart. */
   async #connections(scopedOnes: readonly string[]): Promise<(address: string) => readonly Connection[]> {
     const addresses = scopedOnes.map(withoutZone);
-    const backEnd = this.#backEnd();
+    const kernel = this.#kernel();
     const [sockets, translations] = await Promise.all([
       SocketTable.read(addresses),
-      backEnd.translations(new Set(addresses)),
+      kernel.translations(new Set(addresses)),
     ]);
     if (translations.length === 0) return (address) => sockets.connectionsOf(withoutZone(address));
-    const held = new Set((await backEnd.addresses.snapshot()).map(({ address }) => address));
+    const held = new Set((await kernel.addresses.snapshot()).map(({ address }) => address));
     const byAddress = Map.groupBy(translations, ({ address }) => address);
     return (scopedOne) => {
       const address = withoutZone(scopedOne);
@@ -206,7 +206,7 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async #forwarding({ interface: name }: Place, { mac, withinMs }: FormerOwner): Promise<Forwarding> {
-    const link = (await this.#backEnd().links.list()).find((one) => one.name === name);
+    const link = (await this.#kernel().links.list()).find((one) => one.name === name);
     if (link === undefined) throw interfaceNotFound(name);
     if (link.mac !== undefined)
       return { purpose: "forwarding", interface: name, mac: link.mac, formerMac: mac, withinMs };
@@ -216,7 +216,7 @@ export class LinuxHandover implements AddressHandover {
   /** The address with which this host asks for its neighbours while it is silent. */
   async #otherAddress(place: Place): Promise<string> {
     const { ip, address, interface: name } = checkPlace(place);
-    const all = await this.#backEnd().addresses.snapshot();
+    const all = await this.#kernel().addresses.snapshot();
     const unmarked = this.#unmarked.get(all) ?? all.filter(({ owner }) => owner === undefined);
     this.#unmarked.set(all, unmarked);
     const other = unmarked.find(

@@ -11,13 +11,9 @@ const MAX_REPEAT = 100;
 const MIN_INTERVAL_MS = 10;
 
 /** Announcements per millisecond, and the most at once. */
-export interface Pace {
-  readonly firstPerMs: number;
-  readonly repeatedPerMs: number;
-  readonly burst: number;
-}
-
-const PACE: Pace = { firstPerMs: 32, repeatedPerMs: 2, burst: 64 };
+const FIRST_PER_MS = 32;
+const REPEATED_PER_MS = 2;
+const BURST = 64;
 
 interface Series {
   readonly key: string;
@@ -32,19 +28,16 @@ interface Series {
 class Queue {
   readonly due = new Set<Series>();
   readonly perMs: number;
-  readonly #burst: number;
-  #tokens: number;
+  #tokens = BURST;
   #filledMs = performance.now();
 
-  constructor(perMs: number, burst: number) {
+  constructor(perMs: number) {
     this.perMs = perMs;
-    this.#burst = burst;
-    this.#tokens = burst;
   }
 
   take(): readonly Series[] {
     const nowMs = performance.now();
-    this.#tokens = Math.min(this.#burst, this.#tokens + (nowMs - this.#filledMs) * this.perMs);
+    this.#tokens = Math.min(BURST, this.#tokens + (nowMs - this.#filledMs) * this.perMs);
     this.#filledMs = nowMs;
     const taken: Series[] = [];
     for (const series of this.due) {
@@ -61,17 +54,13 @@ class Queue {
 export class Announcements {
   readonly #running = new Map<string, Series>();
   readonly #log: Logger;
-  readonly #first: Queue;
-  readonly #repeated: Queue;
-  readonly #burst: number;
+  readonly #first = new Queue(FIRST_PER_MS);
+  readonly #repeated = new Queue(REPEATED_PER_MS);
   #timer: NodeJS.Timeout | undefined;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(log: Logger, { firstPerMs, repeatedPerMs, burst }: Pace = PACE) {
+  constructor(log: Logger) {
     this.#log = log;
-    this.#first = new Queue(firstPerMs, burst);
-    this.#repeated = new Queue(repeatedPerMs, burst);
-    this.#burst = burst;
   }
 
   /** Resolves when the first announcement was sent or cancelled, and rejects if it fails. A later failure is logged and ends the series. */
@@ -115,7 +104,7 @@ export class Announcements {
     this.#timer = undefined;
     for (const series of next().take()) void this.#send(series);
     const { due, perMs } = next();
-    if (due.size > 0) this.#timer = setTimeout(() => this.#sendDue(), this.#burst / 2 / perMs);
+    if (due.size > 0) this.#timer = setTimeout(() => this.#sendDue(), BURST / 2 / perMs);
   }
 
   async #send(series: Series): Promise<void> {

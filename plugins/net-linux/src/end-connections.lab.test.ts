@@ -14,7 +14,7 @@ describe.skipIf(!canMakeHosts)("the end of connections to an address that anothe
   ])(
     "a program that waits for an answer of %s gets an error, and newer connections stay",
     async (ip, bits) => {
-      const network = new LinuxNetwork({ backend: "auto" }, silent);
+      const network = new LinuxNetwork(silent);
       const sockets: Socket[] = [];
       const server = createServer((socket) => void sockets.push(socket.on("error", () => undefined)));
       const own = createServer((socket) => void sockets.push(socket));

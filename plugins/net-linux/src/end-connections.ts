@@ -3,7 +3,7 @@
 import type { NetworkSockets } from "@systole/sdk";
 import { Batches, slices } from "./batches.js";
 import { canonicalIp, withoutZone, zoneOf } from "./ip-address.js";
-import { runProgram } from "./ip-command.js";
+import { runProgram } from "./programs.js";
 import { SocketTable } from "./tcp-connections.js";
 
 /** Conditions in one call of `ss`, so that its filter stays short. */

@@ -1,7 +1,6 @@
-// The functions of the C library that the native back end calls through koffi, and socket addresses in the layout of the kernel.
+// The functions of the C library that this plugin calls through koffi, and socket addresses in the layout of the kernel.
 import { createRequire } from "node:module";
-import { endianness } from "node:os";
-import { errorText } from "@systole/sdk/errors";
+import { errorText, SystoleError } from "@systole/sdk/errors";
 import { formatIp, type IpAddress } from "./ip-address.js";
 
 type Koffi = typeof import("koffi");
@@ -28,25 +27,16 @@ export interface Libc {
   whenReadable(fd: number, callback: () => void): () => void;
 }
 
-export type LibcLoad =
-  | { readonly ok: true; readonly libc: Libc }
-  | { readonly ok: false; readonly reason: string };
+let loaded: Libc | undefined;
 
-let loaded: LibcLoad | undefined;
-
-/** Loads koffi once per process. Returns the reason if that is not possible. */
-export function loadLibc(): LibcLoad {
-  return (loaded ??= load());
-}
-
-function load(): LibcLoad {
-  if (process.platform !== "linux") return { ok: false, reason: `the platform is ${process.platform}` };
-  if (endianness() !== "LE") return { ok: false, reason: "the host is big-endian" };
+/** Loads koffi once per process. Throws `NETWORK_UNSUPPORTED`. */
+export function loadLibc(): Libc {
   try {
-    const koffi = createRequire(import.meta.url)("koffi") as Koffi;
-    return { ok: true, libc: bindLibc(koffi) };
-  } catch (error) {
-    return { ok: false, reason: `koffi cannot be loaded: ${errorText(error)}` };
+    return (loaded ??= bindLibc(createRequire(import.meta.url)("koffi") as Koffi));
+  } catch (cause) {
+    const [reason] = errorText(cause).split("\n");
+    const message = `net-linux needs the npm package koffi, which does not load (${reason}); install it again on this machine`;
+    throw new SystoleError("NETWORK_UNSUPPORTED", message, { cause });
   }
 }
 

@@ -1,4 +1,4 @@
-// Both back ends fulfil the Network port on real interfaces. Needs root.
+// The Network port on real interfaces. Needs root.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
@@ -17,12 +17,12 @@ import {
 
 const FOREIGN_MAC = "02:00:00:00:00:99";
 
-describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)("the %s back end", (backend) => {
+describe.skipIf(!canMakeHosts)("the Network port", () => {
   const hosts = hostsOfSuite();
   let network: LinuxNetwork;
 
   beforeEach(async () => {
-    network = new LinuxNetwork({ backend }, silent);
+    network = new LinuxNetwork(silent);
     await network.start(AbortSignal.timeout(5000));
   });
   afterEach(async () => {
@@ -34,7 +34,7 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)("the %s bac
   const held = async (address: string) =>
     (await network.addresses.list())
       .filter((one) => one.address === address)
-      // lease.lab.test.ts checks which programs and kernels support the owner's mark.
+      // lease.lab.test.ts checks which kernels support the owner's mark.
       .map(({ owner: _owner, ...seen }) => seen);
 
   it("adds an address with its label and broadcast address, and removes it", async () => {
@@ -225,7 +225,7 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)("the %s bac
       const drop = `${family === 4 ? "iptables -%s INPUT -p icmp" : "ip6tables -%s INPUT -p icmpv6 --icmpv6-type 128"} -j DROP`;
       hosts.runOnRight(drop.replace("%s", "I"));
       await echo.send(peer, 2, data);
-      // Wait until the request was dropped before ICMP is allowed again: it is sent by a separate process, which may be slow.
+      // Wait until the request was dropped before ICMP is allowed again.
       await eventually("request 2 dropped", () => droppedPackets(hosts, family) > 0);
       hosts.runOnRight(drop.replace("%s", "D"));
       await echo.send(peer, 3, data);
@@ -239,7 +239,7 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)("the %s bac
   it("leaves no file descriptor open after stop", async () => {
     await network.stop();
     const before = readdirSync("/proc/self/fd").length;
-    const other = new LinuxNetwork({ backend }, silent);
+    const other = new LinuxNetwork(silent);
     await other.stop();
     await other.start(AbortSignal.timeout(5000));
     other.links.watch(() => {});
@@ -254,11 +254,6 @@ describe.skipIf(!canMakeHosts).each(["native", "programs"] as const)("the %s bac
     await eventually("as many descriptors as before", () => count() <= before);
     expect(count()).toBeLessThanOrEqual(before);
   });
-
-  if (backend === "programs")
-    it("cannot bind a socket to an interface", () => {
-      expect(network.sockets.boundUdp({ family: 4, interface: "eth0", port: 0 })).toBeUndefined();
-    });
 });
 
 function droppedPackets(hosts: TwoHosts, family: 4 | 6): number {

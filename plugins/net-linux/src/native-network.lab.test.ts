@@ -1,4 +1,4 @@
-// Features of the native back end only, on real interfaces. Needs root.
+// Floods of events, renewals of leases, and UDP and ICMP sockets, on real interfaces. Needs root.
 import { execFileSync } from "node:child_process";
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
@@ -7,19 +7,19 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { LinuxNetwork } from "./linux-network.js";
 import { canMakeHosts, eventually, hostsOfSuite, silent, VIP } from "./testing/two-hosts.js";
 
-describe.skipIf(!canMakeHosts)("features of the native back end only", () => {
+describe.skipIf(!canMakeHosts)("the Network port in hard cases", () => {
   const hosts = hostsOfSuite();
   let network: LinuxNetwork;
 
   beforeEach(() => {
-    network = new LinuxNetwork({ backend: "native" }, silent);
+    network = new LinuxNetwork(silent);
   });
   afterEach(() => network.stop());
 
   it("reports all changes even if the kernel has dropped events", async () => {
     const warnings: string[] = [];
     const log: Logger = { ...silent, warn: (event) => warnings.push(event) };
-    const flooded = new LinuxNetwork({ backend: "native" }, log);
+    const flooded = new LinuxNetwork(log);
     const state = new Map<string, string>();
     const end = flooded.links.watch((event) => {
       if (event.kind === "address") state.set(event.held.address, event.change);
@@ -102,7 +102,7 @@ describe.skipIf(!canMakeHosts)("features of the native back end only", () => {
       return socket;
     };
     const heard: string[] = [];
-    const remote = new LinuxNetwork({ backend: "native" }, silent);
+    const remote = new LinuxNetwork(silent);
     try {
       const zero = await wrap(network.sockets.boundUdp({ family: 4, interface: "eth0", port: 0 }));
       const { port } = zero.address();

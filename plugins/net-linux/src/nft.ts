@@ -1,5 +1,5 @@
 // Talks to nftables: single calls of the program `nft`, a session with it that owns tables, and a watch for deleted tables.
-import { type ProgramResult, runProgram, startSession } from "./ip-command.js";
+import { type ProgramResult, runProgram, startSession } from "./programs.js";
 import { type Libc, NETLINK_NETFILTER, subscribeToNetlink } from "./libc.js";
 import { decodeMessages } from "./netlink-messages.js";
 import { addressFailed, Errno } from "./network-errors.js";
@@ -22,7 +22,7 @@ export async function listRules(...what: readonly string[]): Promise<string> {
 }
 
 async function runNft(args: readonly string[], rules = ""): Promise<ProgramResult> {
-  return await runProgram("nft", args, undefined, rules).catch((cause: unknown) => {
+  return await runProgram("nft", args, rules).catch((cause: unknown) => {
     throw addressFailed(
       "use nftables",
       "the program nft is not installed; install the package nftables",
@@ -109,8 +109,8 @@ export function watchTables(libc: Libc, listener: () => void): () => void {
   };
 }
 
-/** As `watchTables`, for hosts without netlink. */
-export function pollTables(listener: () => void): () => void {
+/** As `watchTables`, for a process that may not subscribe to the events of netfilter. */
+function pollTables(listener: () => void): () => void {
   const timer = setInterval(listener, POLL_MS);
   return () => clearInterval(timer);
 }

@@ -1,29 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { checkAddress } from "./ip-address.js";
 import netLinux from "./index.js";
-import { NetLinuxConfig } from "./config.js";
 
 describe("the plugin net-linux", () => {
   it("runs on Node", () => {
     expect(netLinux).toMatchObject({ kind: "systole.plugin", name: "net-linux", runtimes: ["node"] });
   });
-
-  it.each([
-    [undefined, "auto"],
-    [{}, "auto"],
-    [{ backend: "programs" }, "programs"],
-    [{ backend: "native" }, "native"],
-  ])("accepts %j", async (value, backend) => {
-    expect(await NetLinuxConfig["~standard"].validate(value)).toEqual({ value: { backend } });
-  });
-
-  it.each([null, "native", [], { backend: "other" }, { backend: null }, { backnd: "auto" }])(
-    "refuses %j",
-    async (value) => {
-      const result = await NetLinuxConfig["~standard"].validate(value);
-      expect(result.issues).toHaveLength(1);
-    },
-  );
 });
 
 describe("checking an address before it is added", () => {

@@ -1,4 +1,4 @@
-// Sockets that Node does not offer: ICMP echo, through system calls or the program `ping`, and UDP sockets bound to one interface.
+// Sockets that Node does not offer: ICMP echo, and UDP sockets bound to one interface.
 import { randomInt } from "node:crypto";
 import {
   type EchoReply,
@@ -9,7 +9,7 @@ import {
   type UdpSocketOptions,
 } from "@systole/sdk";
 import { decodeEchoReply, encodeEchoRequest, withoutIpv4Header } from "./packet-formats.js";
-import { canonicalIp, type IpAddress, parseIp } from "./ip-address.js";
+import { type IpAddress, parseIp } from "./ip-address.js";
 import { callFailed, Errno, errnoText, interfaceNotFound } from "./network-errors.js";
 import {
   AF_INET,
@@ -25,7 +25,6 @@ import {
   SOCK_RAW,
   SOL_SOCKET,
 } from "./libc.js";
-import { runProgram } from "./ip-command.js";
 import { findInterface, type Rtnetlink } from "./rtnetlink.js";
 
 const IPPROTO_ICMP = 1;
@@ -147,94 +146,6 @@ function onlyEchoReplies(): Buffer {
   const filter = Buffer.alloc(32, 0xff);
   filter.writeUInt32LE(~(1 << (129 & 31)) >>> 0, (129 >> 5) * 4);
   return filter;
-}
-
-const ANSWER_WITHIN_SECONDS = 2;
-const MAX_IN_FLIGHT = 16;
-const MAX_DATA_BYTES = 65_000;
-
-/**
- * ICMP echo through the program `ping`, with one process for each request. `ping` compares the data itself and does not print it, so each reply
- * contains the data that was sent. Throws `NETWORK_UNSUPPORTED` if `ping` is not installed.
- */
-export async function openPingEcho(
-  family: IpFamily,
-  signal: AbortSignal,
-  onClose: (echo: EchoSocket) => void,
-): Promise<EchoSocket> {
-  await runProgram("ping", ["-V"], signal);
-  signal.throwIfAborted();
-  return new PingEcho(family, onClose);
-}
-
-class PingEcho implements EchoSocket {
-  readonly #family: IpFamily;
-  readonly #onClose: (echo: EchoSocket) => void;
-  readonly #listeners = new Set<(reply: EchoReply) => void>();
-  readonly #closed = new AbortController();
-  #inFlight = 0;
-
-  constructor(family: IpFamily, onClose: (echo: EchoSocket) => void) {
-    this.#family = family;
-    this.#onClose = onClose;
-  }
-
-  /** Resolves when `ping` was started. Rejects with `TRANSPORT_SEND_FAILED`. */
-  async send(address: string, sequence: number, data: Uint8Array): Promise<void> {
-    if (this.#closed.signal.aborted) throw refused(address, "the socket is closed");
-    if (parseIp(address)?.family !== this.#family)
-      throw refused(address, `the destination is not an IPv${this.#family} address`);
-    if (data.length > MAX_DATA_BYTES)
-      throw refused(address, `${data.length} bytes are too many; the limit is ${MAX_DATA_BYTES}`);
-    if (this.#inFlight >= MAX_IN_FLIGHT)
-      throw refused(address, "${MAX_IN_FLIGHT} earlier requests are still waiting for an answer", true);
-    void this.#ping(canonicalIp(address), sequence & 0xffff, Uint8Array.from(data));
-  }
-
-  onReply(listener: (reply: EchoReply) => void): void {
-    this.#listeners.add(listener);
-  }
-
-  async close(): Promise<void> {
-    if (this.#closed.signal.aborted) return;
-    this.#listeners.clear();
-    this.#closed.abort();
-    this.#onClose(this);
-  }
-
-  async #ping(from: string, sequence: number, data: Uint8Array): Promise<void> {
-    this.#inFlight += 1;
-    const wait = String(ANSWER_WITHIN_SECONDS);
-    const args = [
-      `-${this.#family}`,
-      "-n",
-      "-q",
-      "-c",
-      "1",
-      "-W",
-      wait,
-      "-w",
-      wait,
-      "-s",
-      String(data.length),
-      from,
-    ];
-    try {
-      const result = await runProgram("ping", args, this.#closed.signal);
-      if (result.exitCode !== 0) return;
-      for (const listener of this.#listeners) listener({ from, sequence, data });
-    } catch {
-      // As if the host had not answered: no reply is reported.
-    } finally {
-      this.#inFlight -= 1;
-    }
-  }
-}
-
-function refused(address: string, reason: string, retryable = false): SystoleError {
-  return new SystoleError("TRANSPORT_SEND_FAILED", `cannot send an echo request to ${address}: ${reason}`, {
-    retryable,
-  });
 }
 
 const SO_REUSEADDR = 2;

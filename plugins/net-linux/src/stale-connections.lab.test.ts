@@ -14,7 +14,7 @@ const TRANSLATED_PORT = 99;
 const IDLE_MS = 3100;
 
 describe.skipIf(!canMakeHosts)("stale connections", () => {
-  const network = new LinuxNetwork({ backend: "native" }, silent);
+  const network = new LinuxNetwork(silent);
   const accepted: Socket[] = [];
   const server = createServer((socket) => void accepted.push(socket.on("error", () => undefined)));
   const clients: ChildProcess[] = [];

@@ -16,10 +16,10 @@ import type { Connection } from "./tcp-connections.js";
 /** The most lines that are read of a table in /proc. */
 const MAX_LINES = 2_000_000;
 
-/** Without `libc`, only tables in /proc are read. A table that the kernel does not have or does not show counts as empty. */
+/** A table that the kernel does not have or does not show counts as empty. */
 export async function listTranslations(
   addresses: ReadonlySet<string>,
-  libc?: Libc,
+  libc: Libc,
 ): Promise<readonly Translation[]> {
   const [tracked, balanced] = await Promise.all([
     trackedTranslations(addresses, libc),
@@ -30,10 +30,11 @@ export async function listTranslations(
 
 async function trackedTranslations(
   addresses: ReadonlySet<string>,
-  libc: Libc | undefined,
+  libc: Libc,
 ): Promise<readonly Translation[]> {
   if (!tracksConnections()) return [];
-  const listed = libc && (await listTracked(libc, addresses).catch(() => undefined));
+  // The kernel may lack the module nf_conntrack_netlink.
+  const listed = await listTracked(libc, addresses).catch(() => undefined);
   return listed ?? (await readTable("nf_conntrack", addresses, parseTrackedLine));
 }
 
@@ -44,7 +45,7 @@ async function readTable(
 ): Promise<readonly Translation[]> {
   const found: Translation[] = [];
   // Most machines lack the table, and this look needs no other thread.
-  const file = existsSync(`/proc/net/${name}`)
+  await using file = existsSync(`/proc/net/${name}`)
     ? await open(`/proc/net/${name}`).catch(() => undefined)
     : undefined;
   if (file === undefined) return found;
@@ -57,8 +58,6 @@ async function readTable(
     }
   } catch {
     // The lines before the error remain valid.
-  } finally {
-    await file.close();
   }
   return found;
 }

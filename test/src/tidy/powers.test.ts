@@ -52,7 +52,7 @@ describe("the published code", () => {
       "plugins/fence-sbd/src/direct-io.ts",
       "plugins/fence-stonith/src/stonith-config.ts",
       "plugins/net-linux/src/guard/process-guard.ts",
-      "plugins/net-linux/src/ip-command.ts",
+      "plugins/net-linux/src/programs.ts",
     ]);
   });
 

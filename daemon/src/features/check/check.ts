@@ -44,6 +44,13 @@ function riskWarnings({ model, resourcePlaces, resourcesPath }: LoadedConfig): r
   return problems.found;
 }
 
+function machineProblems({ system }: Machine, haDir: string): readonly Problem[] {
+  const problems = new Problems(haDir);
+  const reason = system.whyUnsupported();
+  if (reason !== undefined) problems.error(WHOLE_FILE, "machine.unsupported", reason);
+  return problems.found;
+}
+
 async function movesOf(machine: Machine, { model }: LoadedConfig): Promise<readonly PlannedMove[]> {
   if (model === undefined) return [];
   const names = new Set(model.groups.flatMap(({ resources }) => resources.map(({ agent }) => agent)));
@@ -74,6 +81,7 @@ export async function check(
     ...riskWarnings(loaded),
     ...(isHere
       ? [
+          ...machineProblems(machine, haDir),
           ...(await missingSecrets(machine, loaded, options.haDir)),
           ...(await unfitResources(machine, loaded)),
           ...(await resourceRemarks(machine, loaded)),

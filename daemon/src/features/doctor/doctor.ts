@@ -1,6 +1,7 @@
 // `systole doctor`: shows what will go wrong at the next failover, why that matters, and what to do about it, before a node fails.
 import { SystoleError } from "@systole/core/errors";
 import type { Machine } from "../../kit/machine.js";
+import { expectSupported } from "../../kit/supported.js";
 import type { OneNode } from "../../kit/options.js";
 import { endOfLifeWarning } from "../../kit/runtime-support.js";
 import {
@@ -57,6 +58,7 @@ const NOT_ASKED = failure("unsupported", "the daemon of this machine did not pas
 
 /** Returns the exit code. Throws as `clusterFindings` does. */
 export async function doctor(machine: Machine, options: DoctorOptions, terminal: Terminal): Promise<number> {
+  expectSupported(machine.system);
   const document = await clusterFindings(machine, options);
   if (machine.process.uid !== 0)
     terminal.err.write("systole doctor: only root can check the resources and the other nodes\n");

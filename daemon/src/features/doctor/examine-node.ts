@@ -2,6 +2,7 @@
 import { errorText, type Clock } from "@systole/core/ports";
 import * as v from "valibot";
 import type { Machine, Installation } from "../../kit/machine.js";
+import { expectSupported } from "../../kit/supported.js";
 import { waitFor, timeLimit } from "../../kit/time.js";
 import { whyOutdated, type RunningProgram } from "../../kit/version.js";
 import { SERVICE_AGENTS } from "../../node/config/known-services.js";
@@ -57,6 +58,7 @@ export async function examineNode(
   machine: Machine,
   { haDir, stateDir, runDir }: NodeDirectories,
 ): Promise<Examination> {
+  expectSupported(machine.system);
   const { status, version, build } = await ownStatus(machine, runDir);
   const isRoot = machine.process.uid === 0;
   const loaded = await readConfig(machine, {

@@ -5,6 +5,7 @@ import type { Files } from "@systole/core/files";
 import type { Machine } from "../../kit/machine.js";
 import { type Ask, askText, hasTerminal } from "../../kit/questions.js";
 import { holds } from "../../kit/subnets.js";
+import { expectSupported } from "../../kit/supported.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { NODE_NAME } from "../../node/config/cluster-settings.js";
 import { SERVICE_AGENTS } from "../../node/config/known-services.js";
@@ -95,6 +96,7 @@ export async function init(
     expectValid(options);
     const self = ownName(machine.files, options, parts);
     const isFirst = (options.node ?? []).every((text) => nodeOf(text).name === self);
+    if (isFirst) expectSupported(machine.system);
     const already =
       isFirst && options.force !== true ? await foundAlready(machine, options, terminal) : undefined;
     if (already !== undefined) return already;

@@ -8,6 +8,7 @@ import { type ClusterModel } from "@systole/core";
 import { errnoOf, errorText } from "@systole/core/ports";
 import { unknownOutcome } from "../../kit/exit-codes.js";
 import type { Socket, Machine, System } from "../../kit/machine.js";
+import { expectSupported } from "../../kit/supported.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { askSecret, confirmation } from "../../kit/questions.js";
 import { keysAt, storeIn } from "../../kit/stored.js";
@@ -73,6 +74,7 @@ export function joinCluster(
   // Takes the token out of the list of processes.
   machine.process.setTitle("systole join");
   const work = async (terminal: Terminal, signal: AbortSignal): Promise<Outcome> => {
+    expectSupported(machine.system);
     const node = new NewNode(machine, options, terminal, signal);
     const { name } = selfName(machine.files, options.haDir, options.node, factsOf(machine));
     const target = targetOf(address);

@@ -147,6 +147,7 @@ export const PROBLEM_CODES = [
   "keys.directory-invalid",
   "keys.missing",
   "keys.own-invalid",
+  "machine.unsupported",
   "medium.duplicate",
   "medium.incomplete",
   "medium.none",

@@ -20,8 +20,8 @@ export interface DaemonHost {
     runDirectory?: string,
     stateDirectory?: string,
   ): MachineWatchdog;
-  /** Undefined: this process cannot be replaced. */
-  loadExecute(): Execute | undefined;
+  /** Runs the installed program in this process, with the same arguments. Throws if that fails. */
+  execute(environment: Readonly<Environment>): void;
   /** Reports errors that nothing catches, until the returned function is called. */
   onCrash(crashed: (error: Error) => void): () => void;
   /** The returned function counts, by name, the timers and sockets that were opened since this call, and that nothing closes. */
@@ -35,9 +35,6 @@ export interface DaemonHost {
       }
     | undefined;
 }
-
-/** Runs the installed program in this process, with the same arguments. Returns only when that has failed. */
-export type Execute = (environment: Readonly<Environment>) => void;
 
 export interface MachineWatchdog extends WatchdogDevice {
   fences: boolean;

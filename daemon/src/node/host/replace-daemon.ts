@@ -1,11 +1,10 @@
 // A new daemon takes the place of this one and adopts its groups: at `systole restart-daemon`, where this process becomes the program that is installed
 // now and keeps its process id, and at `systemctl restart`, where systemd starts another process.
 import type { Logger } from "@systole/core/ports";
-import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { after } from "../../kit/time.js";
 import type { Answer } from "../control/cluster-handle.js";
-import type { Execute } from "./daemon-host.js";
+import type { DaemonHost } from "./daemon-host.js";
 import { isRestartJob } from "./systemd.js";
 
 /** Time for the answer to the operator. */
@@ -23,18 +22,15 @@ interface Replacement {
 /** Resolves shortly before the process is replaced, or when that is refused. */
 export async function replaceDaemon(
   machine: Machine,
-  execute: Execute | undefined,
+  host: Pick<DaemonHost, "execute">,
   init: Replacement,
 ): Promise<Answer> {
-  if (execute === undefined)
-    return { ok: false, reason: "this needs the native library koffi, which cannot be loaded here" };
   const answer = await init.depart();
   if (!answer.ok) return answer;
   after(machine.clock, ANSWER_MS, () => {
     init.writeFinalEntry();
-    execute(init.environment);
-    // The address guard removes the addresses in time.
-    machine.process.exit(EXIT_CODES.software);
+    // A failure ends this daemon as a crash does, and the address guard removes the addresses in time.
+    host.execute(init.environment);
   });
   return answer;
 }

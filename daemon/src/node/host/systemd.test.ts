@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { RecordingLogger } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { openNotifySocket } from "../../linux/notify-socket.js";
+import { openDatagramSocket } from "../../linux/datagram-socket.js";
 import { NotifyReceiver } from "../../testkit/notify-receiver.js";
 import { machine } from "../../testkit/real-machine.js";
 import { temporaryDirectory } from "../../testkit/temporary-directory.js";
@@ -15,7 +15,7 @@ let log: RecordingLogger;
 let opened: Systemd[];
 
 function find(environment: Record<string, string | undefined>): Systemd | undefined {
-  const manager = Systemd.find(machine, { environment, openNotifySocket }, log);
+  const manager = Systemd.find(machine, { environment, openNotifySocket: openDatagramSocket }, log);
   if (manager !== undefined) opened.push(manager);
   return manager;
 }

@@ -1,5 +1,5 @@
 // The hosts of `planned-move.lab.test.ts`, each a process in a network namespace of its own: a node with the agent, a web server, and a client.
-// Usage: node move-programs.js node GUARD_MS [DRAIN_MS] [BACKEND] | serve NAME | ask ADDRESS | keep ADDRESS PAUSE_MS
+// Usage: node move-programs.js node GUARD_MS [DRAIN_MS] | serve NAME | ask ADDRESS | keep ADDRESS PAUSE_MS
 import { once } from "node:events";
 import http from "node:http";
 import { createInterface } from "node:readline";
@@ -47,17 +47,17 @@ const log: Logger = {
 };
 
 /** No plugin imports another, so the network is loaded as the daemon does it, by its place. */
-async function linuxNetwork(backend = "auto"): Promise<Network & Startable> {
+async function linuxNetwork(): Promise<Network & Startable> {
   const place = new URL("../../../net-linux/dist/linux-network.js", import.meta.url).href;
   const { LinuxNetwork } = (await import(place)) as {
-    LinuxNetwork: new (config: { backend: string }, log: Logger) => Network & Startable;
+    LinuxNetwork: new (log: Logger) => Network & Startable;
   };
-  return new LinuxNetwork({ backend }, log);
+  return new LinuxNetwork(log);
 }
 
 /** Performs the operations that it reads, one a line: `warm`, `start`, `drain`, `stop`, `status`, `adopt`. Prints the result of each. */
-async function beNode(guardMs: number, drainMs = DRAIN_MS, backend?: string): Promise<void> {
-  const network = await linuxNetwork(backend);
+async function beNode(guardMs: number, drainMs = DRAIN_MS): Promise<void> {
+  const network = await linuxNetwork();
   const pulse = new MemoryPulse();
   const clock = new RealClock();
   // A patient guard goes with a patient lease.
@@ -217,8 +217,8 @@ async function keep(host: string, pauseMs: number): Promise<void> {
   process.stdout.write(`${JSON.stringify(counts)}\n`);
 }
 
-const [, , role, first = "", second, third] = process.argv;
-if (role === "node") await beNode(Number(first), second === undefined ? undefined : Number(second), third);
+const [, , role, first = "", second] = process.argv;
+if (role === "node") await beNode(Number(first), second === undefined ? undefined : Number(second));
 else if (role === "keep") await keep(first, Number(second));
 else if (role === "serve") await serve(first);
 else if (role === "ask") await ask(first);

@@ -20,7 +20,7 @@ import {
 import { ApiClient } from "../api-client.js";
 import type { ApiConfig } from "../api-config.js";
 import { HeartbeatApi } from "../heartbeat-api.js";
-import type { Credentials, CredentialsLoad } from "../sign-on.js";
+import type { Credentials } from "../sign-on.js";
 import { frame, FrameReader } from "../socket-frames.js";
 
 export function nodeView(name: string, more: Partial<NodeView> = {}): NodeView {
@@ -119,10 +119,7 @@ export interface ApiFixture {
   close(): Promise<void>;
 }
 
-export async function openApi(
-  config: Partial<ApiConfig> = {},
-  credentials?: CredentialsLoad,
-): Promise<ApiFixture> {
+export async function openApi(config: Partial<ApiConfig> = {}): Promise<ApiFixture> {
   const directory = mkdtempSync(join(tmpdir(), "systole-api-"));
   const path = join(directory, "heartbeat", "register");
   const cluster = new QuietCluster();
@@ -146,7 +143,7 @@ export async function openApi(
     codec: TEXT_CODEC,
     log,
     clock: REAL_CLOCK,
-    credentials: credentials ?? { ok: true, ask: () => next },
+    credentials: () => next,
     readAccess: () => ({
       rules: config.access ?? [],
       users: new Map([

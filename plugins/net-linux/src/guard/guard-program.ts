@@ -1,14 +1,14 @@
 // The address guard: a separate process that removes the cluster's addresses when the daemon ends or stops responding. Started as `node
-// guard-program.js AFTER_MS BACKEND`; reads the daemon's orders from standard input.
+// guard-program.js AFTER_MS`; reads the daemon's orders from standard input.
 import { writeFileSync, writeSync } from "node:fs";
 import { setPriority } from "node:os";
-import type { GuardedAddress, Logger, NetworkAddresses } from "@systole/sdk";
+import type { GuardedAddress, NetworkAddresses } from "@systole/sdk";
 import { SystoleError } from "@systole/sdk/errors";
 import { AddressTable } from "../address-table.js";
 import { nameSome } from "../batches.js";
 import { placeKey } from "../ip-address.js";
 import { Rtnetlink } from "../rtnetlink.js";
-import { type LibcLoad, loadLibc } from "../libc.js";
+import { type Libc, loadLibc } from "../libc.js";
 import {
   GUARD_LIMITS,
   GUARD_TITLE,
@@ -20,7 +20,6 @@ import {
   RELIEF_SIGNAL,
   reportLine,
 } from "./guard-protocol.js";
-import type { NetLinuxConfig } from "../config.js";
 
 /** A low real-time priority: above all ordinary processes, but below the kernel's own threads. */
 const REAL_TIME_PRIORITY = 5;
@@ -31,13 +30,13 @@ const NEVER_ENDED_FOR_MEMORY = "-1000";
 /**
  * Raises this process's priority as far as permitted, so that a busy machine does not delay the guard. Returns `real-time`, `nice -20` or `ordinary`.
  */
-function becomeUrgent(loaded: LibcLoad): string {
+function becomeUrgent(libc: Libc): string {
   try {
     writeFileSync("/proc/self/oom_score_adj", NEVER_ENDED_FOR_MEMORY);
   } catch {
     // Not permitted: the kernel may kill the guard when memory is short.
   }
-  if (loaded.ok && loaded.libc.becomeRealTime(REAL_TIME_PRIORITY) >= 0) return "real-time";
+  if (libc.becomeRealTime(REAL_TIME_PRIORITY) >= 0) return "real-time";
   try {
     setPriority(LOWEST_NICE);
     return `nice ${LOWEST_NICE}`;
@@ -50,8 +49,6 @@ const STDOUT = 1;
 const STDERR = 2;
 /** Signals that the guard ignores: they may reach it when the daemon's service is stopped, and the guard must remove the addresses first. */
 const IGNORED_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGPIPE"] as const;
-
-const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
 
 type Addresses = Pick<NetworkAddresses, "add" | "list" | "remove">;
 const SECOND_MS = 1000;
@@ -214,13 +211,6 @@ function isInterfaceMissing(error: unknown): boolean {
   return error instanceof SystoleError && error.code === "INTERFACE_NOT_FOUND";
 }
 
-/** Opens the native back end's address table, or the back end of programs if koffi cannot be loaded. */
-async function openAddresses(backend: NetLinuxConfig["backend"], libc: LibcLoad): Promise<Addresses> {
-  if (backend !== "programs" && libc.ok) return new AddressTable(new Rtnetlink(libc.libc));
-  const { openBackEnd } = await import("../linux-network.js");
-  return openBackEnd({ backend }, silent).addresses;
-}
-
 function sendReport(report: GuardReport): void {
   write(STDOUT, reportLine(report));
 }
@@ -238,11 +228,11 @@ function write(descriptor: number, text: string): void {
   }
 }
 
-const [, , after, backend] = process.argv;
+const [, , after] = process.argv;
 for (const name of IGNORED_SIGNALS) process.on(name, () => undefined);
 process.title = GUARD_TITLE;
 const libc = loadLibc();
-const addresses = await openAddresses(backend as NetLinuxConfig["backend"], libc);
+const addresses = new AddressTable(new Rtnetlink(libc));
 sendReport({ kind: "ready", priority: becomeUrgent(libc) });
 const guard = new Guard(Number(after), addresses);
 process.on(RELIEF_SIGNAL, () => guard.relieved());

@@ -23,7 +23,6 @@ import {
   parseReport,
   RELIEF_SIGNAL,
 } from "./guard-protocol.js";
-import type { NetLinuxConfig } from "../config.js";
 import { reportTo } from "../events.js";
 
 /** The built file, even if this module runs from its source. */
@@ -45,7 +44,6 @@ interface GuardProcess {
 }
 
 export class ProcessGuard implements AddressGuard {
-  readonly #backend: NetLinuxConfig["backend"];
   readonly #log: Logger;
   readonly #start: StartGuard;
   readonly #held = new Map<string, GuardedAddress>();
@@ -63,8 +61,7 @@ export class ProcessGuard implements AddressGuard {
   /** Whether to start the guard in a systemd unit of its own. Becomes false if that fails; the guard then runs in the daemon's service. */
   #apart = true;
 
-  constructor({ backend }: NetLinuxConfig, log: Logger, start: StartGuard = startProcess) {
-    this.#backend = backend;
+  constructor(log: Logger, start: StartGuard = startProcess) {
     this.#log = log;
     this.#start = start;
   }
@@ -160,7 +157,7 @@ export class ProcessGuard implements AddressGuard {
   }
 
   #begin(): void {
-    const child = this.#start([String(this.#afterMs), this.#backend], this.#apart);
+    const child = this.#start([String(this.#afterMs)], this.#apart);
     const ended = new Promise<void>((resolve) => {
       // A program that cannot be started emits `error`.
       child.once("error", (error) => {

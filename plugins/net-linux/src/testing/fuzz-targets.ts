@@ -1,6 +1,5 @@
 /** Fuzz targets: parsers of netlink messages, of ICMP replies, of the output of `ip`, of the guard's messages and of IP addresses. @packageDocumentation */
 import assert from "node:assert/strict";
-import { SystoleError } from "@systole/sdk";
 import { decodeEchoReply, withoutIpv4Header } from "../packet-formats.js";
 import {
   GuardDuty,
@@ -20,7 +19,6 @@ import {
   encodeAttribute,
   encodeMessage,
 } from "../netlink-messages.js";
-import { parseAddressShow, parseRouteGet } from "../ip-command.js";
 
 const GUARDED = { address: "10.0.0.1", prefixLength: 24, interface: "eth0" };
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
@@ -32,8 +30,6 @@ const ROUTE = hex("02 18 00 00 fe 02 fd 01 00000000 08000400 02000000 08000700 0
 const datagram = (type: number, body: Buffer): Buffer =>
   encodeMessage({ type, flags: 0x200, sequence: 1, body });
 const REFUSED = Buffer.concat([hex("efffffff 14000000 1400 0506 07000000 00000000"), encodeAttribute(1, Buffer.from("no\0"))]); // prettier-ignore
-
-const READERS = { show: parseAddressShow, route: parseRouteGet };
 
 export const doors = [
   {
@@ -75,34 +71,6 @@ export const doors = [
       const replies = [four && decodeEchoReply(4, four), decodeEchoReply(6, packet)];
       for (const reply of replies) assert.ok((reply?.data.length ?? 0) <= bytes.length);
       return replies.map((reply) => (reply === undefined ? "-" : "+")).join("");
-    },
-  },
-  {
-    name: "ip-json",
-    promise: "interfaces and addresses with fields of the right types, or NETWORK_UNSUPPORTED",
-    words: ['"ifname":"eth0"', '"addr_info":[]', '"family":"inet"', '"local":"10.0.0.1"', '"prefixlen":24', "null", "[]", '"dst":"default"', "show\n", "route\n"], // prettier-ignore
-    seeds: [
-      'show\n[{"ifindex":2,"ifname":"eth0","flags":["UP"],"address":"02:fc:00:00:00:01","addr_info":[{"family":"inet","local":"10.0.0.1","prefixlen":24,"label":"eth0:0","broadcast":"10.0.0.255","valid_life_time":60,"protocol":"0x53"}]}]',
-      'route\n[{"dst":"10.0.0.0/24","dev":"eth0","prefsrc":"10.0.0.1"}]',
-    ],
-    feed(bytes: Uint8Array): string {
-      const text = Buffer.from(bytes).toString("utf8");
-      const split = text.indexOf("\n");
-      const reader = text.slice(0, split) === "route" ? READERS.route : READERS.show;
-      try {
-        const read = reader(text.slice(split + 1));
-        if (read === undefined) return "no route";
-        if (!("interfaces" in read)) {
-          assert.ok(Number.isInteger(read.prefixLength));
-          return "route";
-        }
-        for (const { index } of read.interfaces) assert.ok(Number.isInteger(index));
-        for (const { prefixLength } of read.addresses) assert.ok(Number.isInteger(prefixLength));
-        return `show ${read.interfaces.length > 0} ${read.addresses.length > 0}`;
-      } catch (error) {
-        assert.ok(error instanceof SystoleError && error.code === "NETWORK_UNSUPPORTED", String(error));
-        return error.code;
-      }
     },
   },
   {

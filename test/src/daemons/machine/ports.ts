@@ -41,6 +41,7 @@ export function portsOf(process: SimulatedProcess): Machine {
       uptimeMs,
       monotonicMs: uptimeMs,
       isClockSynchronised: () => true,
+      whyUnsupported: () => undefined,
       describe: () => ({
         kernel: "simulated",
         load: [0, 0, 0],

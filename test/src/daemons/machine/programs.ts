@@ -36,7 +36,7 @@ function daemonHost(process: SimulatedProcess, args: readonly string[]): DaemonH
       close: nothing,
     }),
     watchdog: () => watchdogOf(process),
-    loadExecute: () => (env) => process.execute((next) => systole(next, args), { ...env }),
+    execute: (env) => process.execute((next) => systole(next, args), { ...env }),
     onCrash: (crashed) => (handlers.on("crash", crashed), () => void handlers.off("crash", crashed)),
     countOpen: () => async () => ({}),
   };
