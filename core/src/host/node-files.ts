@@ -17,6 +17,7 @@ import {
 } from "./files.js";
 
 export * from "./files.js";
+export * from "./utf8.js";
 
 /** Linux's flag that names a file without opening it. */
 export const O_PATH = 0o10000000;

@@ -5,7 +5,6 @@ import type { Files } from "@systole/core/files";
 import { errorText, writtenName } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { orUndefined } from "../../kit/or-undefined.js";
-import { decode } from "../../node/config/config-file.js";
 import { DISK } from "../../node/config/known-services.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { isShared, typeOf } from "../../node/config/resource-risks.js";
@@ -107,7 +106,7 @@ async function enableUnits(
 /** The secret files that systole.yaml names in its own directory. */
 async function secretsIn(machine: Machine, haDir: string): Promise<readonly string[]> {
   const text = await machine.files.read(join(haDir, "systole.yaml")).then(
-    (bytes) => decode(bytes).text,
+    (bytes) => bytes.toString(),
     () => "",
   );
   return Object.keys(await filesOf(machine, text, haDir));

@@ -1,7 +1,9 @@
 // Tests how configuration files are read: permissions, encodings, and files that cannot be read.
 import { chmodSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { NOT_UTF8 } from "@systole/core/files";
 import { describe, expect, it } from "vitest";
+import { heartbeatText } from "./config-file.js";
 import { machine } from "../../testkit/real-machine.js";
 import { loadedFrom, makeHaDirectory, SEED_HA_CF, seedMachine } from "../../testkit/seed-files.js";
 import { loadConfig } from "./load-config.js";
@@ -39,7 +41,7 @@ describe("reading configuration files", () => {
   });
 
   it.each(["UTF-16 little-endian", "UTF-16 big-endian"])(
-    "reads all files in %s, with and without a byte order mark",
+    "refuses files in %s, with and without a byte order mark",
     (encoding) => {
       for (const mark of ["\uFEFF", ""]) {
         const made = makeHaDirectory();
@@ -47,9 +49,9 @@ describe("reading configuration files", () => {
           const bytes = Buffer.from(mark + readFileSync(join(made.path, name), "utf8"), "utf16le");
           made.write(name, encoding.includes("big") ? bytes.swap16() : bytes);
         }
-        const { problems, model } = loadedFrom(made);
-        expect(problems).toEqual([]);
-        expect(model?.groups[0]?.key).toBe("10.10.180.220/24/eth0:0");
+        expect(loadedFrom(made).problems.map(({ message }) => message)).toEqual(
+          ["ha.cf", "authkeys", "haresources"].map((name) => `${name} cannot be read: ${NOT_UTF8}`),
+        );
       }
     },
   );
@@ -58,6 +60,21 @@ describe("reading configuration files", () => {
     const made = makeHaDirectory();
     made.write("ha.cf", Buffer.from(`# für alle\n${SEED_HA_CF}`, "latin1"));
     expect(loadedFrom(made).problems).toEqual([]);
+  });
+
+  it("keeps the letters of Latin-1 comments, also beside UTF-8", () => {
+    const bytes = Buffer.concat([Buffer.from("1 sha1 grün#à "), Buffer.from("# für\r\n#ß", "latin1")]);
+    expect(heartbeatText(bytes)).toBe("1 sha1 grün#à # für\r\n#ß");
+  });
+
+  it.each([
+    ["authkeys", "auth 1\n1 sha1 a#ü\n", "authkeys.encoding"],
+    ["haresources", "master 10.0.0.1 müll # a comment\n", "file.encoding"],
+    ["systole.yaml", "# für alle\n", "file.encoding"],
+  ] as const)("refuses other Latin-1 in %s", (name, text, code) => {
+    const made = makeHaDirectory();
+    made.write(name, Buffer.from(text, "latin1"));
+    expect(loadedFrom(made).problems).toMatchObject([{ code, file: join(made.path, name) }]);
   });
 
   it("takes the name of this node from --node, else from nodeinfo, else from the host", () => {

@@ -1,13 +1,12 @@
 // Reads a configuration file and cuts its lines into words with their places. A path that leads to a pipe or to a huge file is refused.
 import { isUtf8 } from "node:buffer";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { errorText, errnoOf } from "@systole/core/errors";
-import type { BlockingFile, Files } from "@systole/core/files";
+import { type Files, NOT_UTF8, utf8Text } from "@systole/core/files";
 import { Problems, WHOLE_FILE, type Position, type Problem } from "./problem.js";
 
 type FileText =
-  /** `utf8`: the file is valid Unicode, so its encoding was not guessed. */
-  | { readonly ok: true; readonly text: string; readonly utf8: boolean; readonly mode: number }
+  | { readonly ok: true; readonly text: string; readonly mode: number }
   | { readonly ok: false; readonly missing: boolean; readonly reason: string };
 
 /** @limit Configuration: Size of a configuration file. */
@@ -18,53 +17,38 @@ function failure(reason: string, missing = false): FileText {
   return { ok: false, missing, reason };
 }
 
-/** UTF-16 as editors of Windows save it, UTF-8 where it is valid, else Latin-1, in which a comment with an umlaut may have been written long ago. */
-export function decode(bytes: Buffer): { text: string; utf8: boolean } {
-  const utf16 = utf16Of(bytes);
-  if (utf16 !== undefined) return { text: new TextDecoder(utf16).decode(bytes), utf8: true };
-  const utf8 = isUtf8(bytes);
-  return { text: bytes.toString(utf8 ? "utf8" : "latin1"), utf8 };
+/** In authkeys, a `#` within a key begins no comment. */
+const UP_TO_KEY = /^[ \t]*\d+[ \t]+(?:md5|sha1)[ \t]+[^ \t]+/;
+
+/** As `utf8Text`, but a comment may be Latin-1, because heartbeat reads bytes and its files are often old. */
+export function heartbeatText(bytes: Buffer): string {
+  return bytes.toString("latin1").replaceAll(/[^\r\n]+/g, (line) => {
+    const raw = Buffer.from(line, "latin1");
+    const hash = line.indexOf("#", UP_TO_KEY.exec(line)?.[0].length);
+    return hash < 0 || isUtf8(raw) ? utf8Text(raw) : utf8Text(raw.subarray(0, hash)) + line.slice(hash);
+  });
 }
 
-/** `text` in the encoding of `model`, or in UTF-8 if that encoding cannot hold it. */
-export function encodeLike(model: Buffer, text: string): Buffer {
-  const utf16 = utf16Of(model);
-  if (utf16 === undefined) {
-    const bytes = Buffer.from(text, isUtf8(model) ? "utf8" : "latin1");
-    return decode(bytes).text === text ? bytes : Buffer.from(text);
-  }
-  const bytes = Buffer.from((model.readUInt8() >= 0xfe ? "\uFEFF" : "") + text, "utf16le");
-  return utf16 === "utf-16le" ? bytes : bytes.swap16();
-}
-
-/** Detects UTF-16 by its byte order mark, or else by the NUL byte of the first character, which is always ASCII. */
-function utf16Of([first, second]: Buffer): "utf-16le" | "utf-16be" | undefined {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
-  return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0 && second !== undefined)
-    ? "utf-16be"
-    : undefined;
-}
-
-function readOpened(opened: BlockingFile): FileText {
-  const file = opened.info();
-  if (!file.isFile()) return failure("it is not a regular file");
-  if (file.size > MAX_FILE_BYTES) return failure(TOO_LARGE);
-  return { ok: true, ...decode(opened.readAll()), mode: file.mode };
-}
+const HEARTBEAT_FILES: readonly string[] = ["ha.cf", "haresources", "authkeys"];
 
 /** Never throws. Permissions are those of the very file that was read. */
-export function readConfigFile(files: Files, path: string): FileText {
-  let opened: BlockingFile | undefined;
+export function readConfigFile(
+  files: Files,
+  path: string,
+  decode: (bytes: Buffer) => string = HEARTBEAT_FILES.includes(basename(path)) ? heartbeatText : utf8Text,
+): FileText {
   try {
-    opened = files.blocking.open(path, "inspect");
-    return readOpened(opened);
+    using cleanup = new DisposableStack();
+    const opened = cleanup.adopt(files.blocking.open(path, "inspect"), (one) => one.close());
+    const file = opened.info();
+    if (!file.isFile()) return failure("it is not a regular file");
+    if (file.size > MAX_FILE_BYTES) return failure(TOO_LARGE);
+    return { ok: true, text: decode(opened.readAll()), mode: file.mode };
   } catch (error) {
     const code = errnoOf(error) ?? "";
     if (code === "ENOENT") return failure("the file does not exist", true);
     if (code === "EACCES") return failure("this user is not permitted to read it");
     return failure(errorText(error));
-  } finally {
-    if (opened !== undefined) opened.close();
   }
 }
 
@@ -96,16 +80,19 @@ export class ConfigFile {
   /** `given`: the text, instead of that of the file. */
   constructor(files: Files, directory: string, name: FileName, isOptional = false, given?: GivenFile) {
     this.path = given?.path ?? join(directory, name);
-    this.file =
-      given === undefined
-        ? readConfigFile(files, this.path)
-        : { ok: true, text: given.text, utf8: true, mode: 0 };
+    const read: FileText =
+      given === undefined ? readConfigFile(files, this.path) : { ok: true, text: given.text, mode: 0 };
+    // UTF-16 without a byte order mark passes as UTF-8, with a NUL beside each letter.
+    this.file = read.ok && read.text.slice(0, 2).includes("\0") ? failure(NOT_UTF8) : read;
     this.text = this.file.ok ? this.file.text : "";
     if (this.file.ok || (this.file.missing && isOptional)) return;
+    const { reason, missing } = this.file;
     const problems = new Problems(this.path);
-    const code = this.file.missing ? "file.missing" : "file.unreadable";
-    const advice = this.file.reason === TOO_LARGE ? "shorten it" : FILE_ADVICE[name];
-    problems.error(WHOLE_FILE, code, `${name} cannot be read: ${this.file.reason}; ${advice}`);
+    const message = `${name} cannot be read: ${reason}`;
+    const advice = reason === TOO_LARGE ? "shorten it" : FILE_ADVICE[name];
+    if (reason === NOT_UTF8)
+      problems.error(WHOLE_FILE, name === "authkeys" ? "authkeys.encoding" : "file.encoding", message);
+    else problems.error(WHOLE_FILE, missing ? "file.missing" : "file.unreadable", `${message}; ${advice}`);
     this.add(problems.found);
   }
 

@@ -122,6 +122,7 @@ export const PROBLEM_CODES = [
   "failback.unset",
   "fencing.no-quorum",
   "file.control-character",
+  "file.encoding",
   "file.line-too-long",
   "file.missing",
   "file.secret-readable",

@@ -2,10 +2,11 @@
 // because any word of a mistyped line may be a key.
 import { isAbsolute, join } from "node:path";
 import { advised } from "@systole/core/command-lines";
-import type { Files } from "@systole/core/files";
+import { type Files, NOT_UTF8 } from "@systole/core/files";
 import { SystoleError } from "@systole/core/ports";
 import {
   isReadable,
+  heartbeatText,
   readConfigFile,
   splitLines,
   splitWords,
@@ -168,17 +169,7 @@ export function keysInAuthkeys(file: ConfigFile): AuthKeys {
   if (file.file.ok) file.add(checkAuthKeysMode(file.file.mode, file.path).problems);
   const { value, problems } = parseAuthKeys(file.text, file.path);
   if (file.file.ok) file.add(problems);
-  file.check((found) => {
-    if (!hasForeignLetters(value) || (file.file.ok && file.file.utf8)) return;
-    const message =
-      "a key has characters that are not ASCII, and the file is not UTF-8; save it as UTF-8 on all nodes";
-    found.error(WHOLE_FILE, "authkeys.encoding", message);
-  });
   return value;
-}
-
-function hasForeignLetters({ keys }: AuthKeys): boolean {
-  return keys.some(({ key }) => key !== undefined && !/^[ -~]*$/.test(key));
 }
 
 export interface UsableKeys {
@@ -192,7 +183,7 @@ export interface UsableKeys {
  * read; `tool` accepts it, because it may be a copy. Throws `AUTHKEYS_INVALID` or `AUTHKEYS_PERMISSIONS` with the position.
  */
 export function readAuthKeys(files: Files, path: string, reader: "daemon" | "tool"): UsableKeys {
-  const file = readConfigFile(files, path);
+  const file = readConfigFile(files, path, heartbeatText);
   if (!file.ok) throw invalid(`${path} cannot be read: ${file.reason}`);
   if (reader === "daemon") {
     const [problem] = errorsAmong(checkAuthKeysMode(file.mode, path).problems);
@@ -201,10 +192,6 @@ export function readAuthKeys(files: Files, path: string, reader: "daemon" | "too
   const { value, problems } = parseAuthKeys(file.text, path);
   const [problem] = errorsAmong(problems);
   if (problem !== undefined) throw invalid(sentenceOf(problem));
-  if (!file.utf8 && hasForeignLetters(value))
-    throw invalid(
-      `${path}: a key has characters that are not ASCII, and the file is not UTF-8; save it as UTF-8`,
-    );
   if (value.sign === undefined) throw invalid(`${path}: the file does not say which key signs`);
   return { sign: value.sign, keys: value.keys };
 }
@@ -317,6 +304,10 @@ function ofFile(
         ? source.file
         : join(directory, source.file);
   const file = readConfigFile(files, path);
+  if (!file.ok && file.reason === NOT_UTF8) {
+    problems.error(at, "authkeys.encoding", `${path} cannot be read: ${NOT_UTF8}`);
+    return undefined;
+  }
   if (!file.ok) {
     const message = `${path} cannot be read: ${file.reason}; copy it from the other node, or create it with \`openssl rand -hex 32\``;
     problems.error(at, "authkeys.key-missing", message);
@@ -326,7 +317,5 @@ function ofFile(
   if ("file" in source)
     for (const { severity, code, message } of checkAuthKeysMode(file.mode, path).problems)
       problems[severity](at, code, message);
-  if (file.utf8) return file.text;
-  problems.error(at, "authkeys.encoding", `${path} is not UTF-8; save it as UTF-8 on all nodes`);
-  return undefined;
+  return file.text;
 }

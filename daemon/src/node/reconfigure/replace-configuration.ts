@@ -1,15 +1,16 @@
-// Writes the systole.yaml of an operator. It keeps its links, owner, mode, encoding and line ends.
+// Writes the systole.yaml of an operator. It keeps its links, owner, mode, byte order mark and line ends.
 import { errnoOf } from "@systole/core/errors";
 import {
   type FileInfo,
   type Files,
   flushDirectory,
+  NOT_UTF8,
   type ReplaceOptions,
   writeAnew,
 } from "@systole/core/files";
+import { isUtf8 } from "node:buffer";
 import { dirname } from "node:path";
 import { normalized, withLineEndsOf } from "../../kit/line-ends.js";
-import { decode, encodeLike } from "../config/config-file.js";
 import type { Examined } from "./configuration-change.js";
 
 /** What the caller knows of the texts. Parsing a long one here would delay the daemon's status messages. A text of which it knows nothing is kept private. */
@@ -18,7 +19,7 @@ type Known = Pick<Examined, "isEdited" | "hadSecret" | "addsSecret">;
 /**
  * Replaces a configuration file, and saves its former text as `PATH.former`. `before` is the text that the daemon has used so far; it is saved if the
  * file already has the new text, or `isEdited`. Returns the path of the saved text, or undefined if nothing has changed. False: somebody has edited
- * the file meanwhile, so it stays. Throws errors of the file system.
+ * the file meanwhile, so it stays. Throws errors of the file system, and for a file that is not UTF-8.
  */
 export async function replaceConfiguration(
   files: Files,
@@ -49,8 +50,8 @@ export async function writeConfiguration(
   found: string,
   addsSecret: boolean,
 ): Promise<boolean> {
-  const { info, bytes } = await present(files, path);
-  const content = encodeLike(bytes, withLineEndsOf(found || text, text));
+  const { info } = await present(files, path);
+  const content = Buffer.from(withLineEndsOf(found || text, text));
   const access = accessFor(info, addsSecret);
   const isUntouched = async (): Promise<boolean> => (await present(files, path)).text === found;
   const replace = async (target: string): Promise<boolean> => {
@@ -86,14 +87,12 @@ export async function writeConfiguration(
   }
 }
 
-async function present(
-  files: Files,
-  path: string,
-): Promise<{ info: FileInfo | undefined; bytes: Buffer; text: string }> {
+async function present(files: Files, path: string): Promise<{ info: FileInfo | undefined; text: string }> {
   const info = await files.info(path).catch(() => undefined);
-  if (info?.isFile() !== true) return { info: undefined, bytes: Buffer.alloc(0), text: "" };
+  if (info?.isFile() !== true) return { info: undefined, text: "" };
   const bytes = await files.read(path);
-  return { info, bytes, text: decode(bytes).text };
+  if (!isUtf8(bytes)) throw new Error(`${path} cannot be read: ${NOT_UTF8}`);
+  return { info, text: bytes.toString() };
 }
 
 /** A file that every user can read becomes private when it gets a secret. A group that the operator has chosen keeps its access. */

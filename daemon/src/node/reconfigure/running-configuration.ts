@@ -6,7 +6,7 @@ import { errorText, errnoOf } from "@systole/core/errors";
 import { type Logger, Mutex } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { waitFor, after, background } from "../../kit/time.js";
-import { decode, readConfigFile, type GivenFile } from "../config/config-file.js";
+import { readConfigFile, type GivenFile } from "../config/config-file.js";
 import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
 import type { Answer, ClusterHandle, ApplyHow, Amendment } from "../control/cluster-handle.js";
 import { logChanges, type Origin } from "./change-log.js";
@@ -156,7 +156,7 @@ export class RunningConfiguration {
       const { lineage } = this;
       if (lineage === undefined || agreed === undefined) return undefined;
       const text = await this.machine.files.read(this.path).then(
-        (bytes) => decode(bytes).text,
+        (bytes) => bytes.toString(),
         () => own,
       );
       if (text.length > MAX_PARSED_CHARACTERS)
@@ -432,7 +432,7 @@ export class RunningConfiguration {
   private async writeOwnFile({ agreed, examined, before, base }: PendingWrite): Promise<void> {
     const { path } = this;
     const isStillThere = async ({ fileBefore }: Examined): Promise<boolean> =>
-      fileBefore === undefined || decode(await this.machine.files.read(path)).text === fileBefore;
+      fileBefore === undefined || (await this.machine.files.read(path)).toString() === fileBefore;
     // An earlier write or an operator may have replaced the file during its examination, or since.
     const isSameBase = [base ?? before, examined.file].includes(this.lineage?.base);
     const latest =
