@@ -1,7 +1,7 @@
-// Converts IP addresses between text and bytes, and contains the rules of both back ends: which addresses are refused, how Systole marks its own, and
+// Converts IP addresses between text and bytes, and decides which addresses are refused, how Systole marks its own, and
 // which other addresses of a subnet must be restored.
 import { readFileSync, writeFileSync } from "node:fs";
-import { isIPv4, isIPv6 } from "node:net";
+import { isIPv4, isIPv6, SocketAddress } from "node:net";
 import type { AddressSpec, HeldAddress, IpFamily } from "@systole/sdk";
 import { addressFailed, interfaceNotFound } from "./network-errors.js";
 
@@ -43,16 +43,8 @@ function bytesOf(text: string): Buffer | undefined {
 /** The canonical text of an address of 4 or 16 bytes. */
 export function formatIp(bytes: Uint8Array): string {
   if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
-  const view = Buffer.from(bytes);
-  const words = Array.from({ length: 8 }, (_, index) => view.readUInt16BE(index * 2));
-  if (words.slice(0, 5).every((word) => word === 0) && words[5] === 0xffff) {
-    return `::ffff:${view.subarray(12).join(".")}`;
-  }
-  const gap = longestZeroRun(words);
-  const hex = (part: readonly number[]): string => part.map((word) => word.toString(16)).join(":");
-  return gap.length < 2
-    ? hex(words)
-    : `${hex(words.slice(0, gap.start))}::${hex(words.slice(gap.start + gap.length))}`;
+  const address = bytes.toHex().replaceAll(/(.{4})(?!$)/gu, "$1:");
+  return new SocketAddress({ address, family: "ipv6" }).address;
 }
 
 /** The canonical text, or `text` itself if it is not an address. A zone stays. */
@@ -91,16 +83,6 @@ function withHexTail(text: string): string {
   if (!tail.includes(".")) return text;
   const [a = 0, b = 0, c = 0, d = 0] = tail.split(".").map(Number);
   return `${text.slice(0, start)}${((a << 8) | b).toString(16)}:${((c << 8) | d).toString(16)}`;
-}
-
-function longestZeroRun(words: readonly number[]): { start: number; length: number } {
-  let best = { start: 0, length: 0 };
-  let start = 0;
-  words.forEach((word, index) => {
-    if (word !== 0) start = index + 1;
-    else if (index + 1 - start > best.length) best = { start, length: index + 1 - start };
-  });
-  return best;
 }
 
 /**

@@ -1,3 +1,4 @@
+import { parseSocketRows } from "@systole/sdk/node";
 import { describe, expect, it } from "vitest";
 import { SocketTable } from "./tcp-connections.js";
 
@@ -6,7 +7,7 @@ const V6 = "fd77::10";
 
 function tableOf(text: string): SocketTable {
   const table = new SocketTable([V4, V6]);
-  table.addLines(text);
+  table.add(parseSocketRows(text));
   return table;
 }
 const parseConnections = (text: string, address: string) => tableOf(text).connectionsOf(address);

@@ -1,6 +1,7 @@
 // The TCP connections of addresses, from the kernel's tables in /proc/net. One reading serves any number of addresses.
-import { createReadStream } from "node:fs";
-import { formatIp, parseIp } from "./ip-address.js";
+import { endianness } from "node:os";
+import { addressOf, type SocketRow, socketRows } from "@systole/sdk/node";
+import { parseIp } from "./ip-address.js";
 
 export interface Connection {
   /** The peer. */
@@ -29,8 +30,6 @@ const OPEN_STATES: ReadonlySet<string> = new Set(["01", "02", "03", "04", "08", 
 const SYN_SENT = "02";
 /** Everything is delivered. The connection is open only if a program still has the socket, and so may read from it. */
 const FIN_WAIT2 = "05";
-const LINE =
-  /^ *\d+: ([0-9A-F]+):([0-9A-F]{4}) ([0-9A-F]+):([0-9A-F]{4}) ([0-9A-F]{2})(?: +\S+){5} +(\d+)/gmu;
 const MAPPED_IPV4 = kernelHex(Buffer.from("00000000000000000000ffff", "hex"));
 
 /** The sockets of this host that have one of some addresses at either end. Addresses are in canonical form. */
@@ -53,30 +52,24 @@ export class SocketTable {
   /** Other work has its turn after each piece of a large table. A table that cannot be read counts as empty. */
   static async read(addresses: Iterable<string>): Promise<SocketTable> {
     const table = new SocketTable(addresses);
-    const readOne = async (name: string): Promise<void> => {
-      let rest = "";
-      for await (const piece of createReadStream(`/proc/net/${name}`, "latin1")) {
-        const text = rest + String(piece);
-        const end = text.lastIndexOf("\n") + 1;
-        table.addLines(text.slice(0, end));
-        rest = text.slice(end);
-      }
+    const readOne = async (name: "tcp" | "tcp6"): Promise<void> => {
+      for await (const rows of socketRows(name)) table.add(rows);
     };
     await Promise.allSettled([readOne("tcp"), readOne("tcp6")]);
     return table;
   }
 
-  /** Takes lines of `/proc/net/tcp` and `/proc/net/tcp6`. An IPv6 socket can have connections of IPv4. */
-  addLines(text: string): void {
-    for (const [, at = "", localPort = "", to = "", port = "", state = "", inode] of text.matchAll(LINE)) {
-      const [from, towards] = [unmapped(at), unmapped(to)];
+  /** An IPv6 socket can have connections of IPv4. */
+  add(rows: readonly SocketRow[]): void {
+    for (const { localHex, localPort, peerHex, peerPort, state, inode } of rows) {
+      const [from, towards] = [unmapped(localHex), unmapped(peerHex)];
       const [local, peer] = [this.#wanted.get(from), this.#wanted.get(towards)];
       if ((local ?? peer) === undefined || from.length !== towards.length) continue;
       const socket: Socket = {
-        local: local ?? textOf(from),
-        localPort: Number.parseInt(localPort, 16),
-        peer: peer ?? textOf(towards),
-        port: Number.parseInt(port, 16),
+        local: local ?? addressOf(from),
+        localPort,
+        peer: peer ?? addressOf(towards),
+        port: peerPort,
         state,
         hasProgram: inode !== "0",
       };
@@ -122,16 +115,7 @@ function unmapped(hex: string): string {
   return hex.startsWith(MAPPED_IPV4) ? hex.slice(MAPPED_IPV4.length) : hex;
 }
 
-function textOf(hex: string): string {
-  return formatIp(swapped(Buffer.from(hex, "hex")));
-}
-
-/** The kernel prints each group of four bytes as a number of the processor. */
+/** The inverse of `addressOf`. */
 function kernelHex(bytes: Buffer): string {
-  return swapped(bytes).toString("hex").toUpperCase();
-}
-
-function swapped(bytes: Buffer): Buffer {
-  const isLittleEndian = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
-  return isLittleEndian ? Buffer.from(bytes).swap32() : bytes;
+  return (endianness() === "LE" ? Buffer.from(bytes).swap32() : bytes).toString("hex").toUpperCase();
 }

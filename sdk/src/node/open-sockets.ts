@@ -1,77 +1,119 @@
-// Reads the listening sockets of this network namespace from /proc.
-import { type FileHandle, open } from "node:fs/promises";
-import { isIP } from "node:net";
+// Reads the sockets of this network namespace from the kernel's tables in /proc/net.
+import { isIPv6, SocketAddress } from "node:net";
 import { endianness } from "node:os";
+import { type Files, LOCAL_FILES } from "@systole/core/files";
 
 /** A listening socket of any process. `inode` is its number in /proc/PID/fd. */
 export type OpenSocket =
   | { readonly kind: "tcp"; readonly address: string; readonly port: number; readonly inode: string }
   | { readonly kind: "unix"; readonly path: string; readonly inode: string };
 
-const CHUNK_BYTES = 65_536;
+/** A line of a table of TCP or UDP sockets. Addresses are left as the kernel prints them, because most lines are skipped: see `addressOf`. */
+export interface SocketRow {
+  readonly localHex: string;
+  readonly localPort: number;
+  readonly peerHex: string;
+  readonly peerPort: number;
+  /** The kernel's TCP state in hexadecimal, such as `01` for ESTABLISHED. */
+  readonly state: string;
+  /** What no process has read yet: the connections of a TCP listener, else bytes. */
+  readonly waiting: number;
+  /** `0` if no process has the socket. */
+  readonly inode: string;
+}
+
+const PIECE_BYTES = 65_536;
 /** Only this much of the list of unix sockets is read. */
 const MAX_UNIX_BYTES = 16_777_216;
-const LISTEN_STATE = "0A";
+/** An unconnected UDP socket has the state CLOSE. */
+const LISTENING = { tcp: "0A", udp: "07" } as const;
 const ACCEPTING_FLAG = 0x10000;
+const ROW = /^ *\d+: (\w+):(\w+) (\w+):(\w+) (\w+) \w+:(\w+)(?: +\S+){4} +(\d+)/gm;
+const UNIX_ROW = /^\S+ \S+ \S+ (\S+) \S+ \S+ +(\d+) (.+)$/gm;
 
 /** Returns every listening TCP socket, and every listening unix socket if `withUnix` is set. */
 export async function openSockets(withUnix: boolean): Promise<readonly OpenSocket[]> {
-  const [four, six, unix] = await Promise.all([
-    linesWhile("/proc/net/tcp", isListening, Infinity),
-    linesWhile("/proc/net/tcp6", isListening, Infinity),
-    withUnix ? linesWhile("/proc/net/unix", () => true, MAX_UNIX_BYTES) : [],
-  ]);
-  return [...[...four, ...six].flatMap(parseTcpLine), ...unix.flatMap(parseUnixLine)];
+  const [rows, unix] = await Promise.all([listeningRows("tcp"), withUnix ? unixListeners() : []]);
+  const tcp = rows.map(({ localHex, localPort: port, inode }): OpenSocket => {
+    return { kind: "tcp", address: addressOf(localHex), port, inode };
+  });
+  return [...tcp, ...unix];
 }
 
-/** Returns whether a line of the TCP table is a listening socket. The kernel lists them first, so connections need not be read. */
-function isListening(line: string): boolean {
-  return line.trim().split(/\s+/, 4)[3] === LISTEN_STATE;
-}
-
-/** Returns the lines of a table after its heading, up to the first one for which `wanted` is false. A missing file has no lines. */
-async function linesWhile(
-  path: string,
-  wanted: (line: string) => boolean,
-  maxBytes: number,
-): Promise<readonly string[]> {
-  const file = await open(path, "r").catch(() => undefined);
-  if (file === undefined) return [];
-  const lines: string[] = [];
-  try {
-    let rest = "";
-    let heading = true;
-    for await (const text of chunks(file, maxBytes)) {
-      const complete = (rest + text).split("\n");
-      rest = complete.pop() ?? "";
-      for (const line of heading ? complete.slice(1) : complete) {
-        if (!wanted(line)) return lines;
-        lines.push(line);
-      }
-      heading = false;
+/** Returns the sockets of IPv4 and IPv6 that wait for clients. */
+export async function listeningRows(
+  protocol: "tcp" | "udp",
+  files: Files = LOCAL_FILES,
+): Promise<readonly SocketRow[]> {
+  const read = async (table: `${typeof protocol}${"" | "6"}`): Promise<readonly SocketRow[]> => {
+    const found: SocketRow[] = [];
+    for await (const rows of socketRows(table, files)) {
+      const listening = rows.filter(({ state }) => state === LISTENING[protocol]);
+      found.push(...listening);
+      // The kernel lists TCP listeners first, so the connections need not be read.
+      if (protocol === "tcp" && listening.length < rows.length) break;
     }
-    return lines;
-  } finally {
-    await file.close();
-  }
+    return found;
+  };
+  return (await Promise.all([read(protocol), read(`${protocol}6`)])).flat();
 }
 
-async function* chunks(file: FileHandle, maxBytes: number): AsyncGenerator<string> {
-  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+/** Yields a table in pieces, between which other work has its turn. A table that cannot be opened is empty. */
+export async function* socketRows(
+  table: "tcp" | "tcp6" | "udp" | "udp6",
+  files: Files = LOCAL_FILES,
+): AsyncGenerator<readonly SocketRow[]> {
+  for await (const lines of wholeLines(files, table)) yield parseSocketRows(lines);
+}
+
+/** Parses lines of a table of TCP or UDP sockets, and skips its heading. */
+export function parseSocketRows(lines: string): readonly SocketRow[] {
+  return Array.from(lines.matchAll(ROW), (match) => {
+    const [
+      ,
+      localHex = "",
+      localPort = "",
+      peerHex = "",
+      peerPort = "",
+      state = "",
+      waiting = "",
+      inode = "",
+    ] = match;
+    return {
+      localHex,
+      localPort: Number.parseInt(localPort, 16),
+      peerHex,
+      peerPort: Number.parseInt(peerPort, 16),
+      state,
+      waiting: Number.parseInt(waiting, 16),
+      inode,
+    };
+  });
+}
+
+async function unixListeners(): Promise<readonly OpenSocket[]> {
+  const found: OpenSocket[] = [];
+  for await (const lines of wholeLines(LOCAL_FILES, "unix", MAX_UNIX_BYTES))
+    for (const [, flags = "", inode = "", path = ""] of lines.matchAll(UNIX_ROW))
+      if ((Number.parseInt(flags, 16) & ACCEPTING_FLAG) !== 0) found.push({ kind: "unix", path, inode });
+  return found;
+}
+
+async function* wholeLines(files: Files, table: string, maxBytes = Infinity): AsyncGenerator<string> {
+  const file = await files.open(`/proc/net/${table}`, "read").catch(() => undefined);
+  if (file === undefined) return;
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => file.close());
+  let rest = "";
   for (let total = 0; total < maxBytes;) {
-    const { bytesRead } = await file.read(buffer, 0, CHUNK_BYTES, null);
-    if (bytesRead === 0) return;
-    total += bytesRead;
-    yield buffer.toString("latin1", 0, bytesRead);
+    const piece = await file.read(PIECE_BYTES);
+    if (piece.length === 0) return;
+    total += piece.length;
+    const text = rest + piece.toString("latin1");
+    const end = text.lastIndexOf("\n") + 1;
+    rest = text.slice(end);
+    yield text.slice(0, end);
   }
-}
-
-function parseTcpLine(line: string): readonly OpenSocket[] {
-  const fields = line.trim().split(/\s+/, 10);
-  const [address = "", port = ""] = (fields[1] ?? "").split(":");
-  const inode = fields[9];
-  if (inode === undefined) return [];
-  return [{ kind: "tcp", address: addressOf(address), port: Number.parseInt(port, 16), inode }];
 }
 
 /** Converts an address of the TCP table, which is hexadecimal in the byte order of this machine. */
@@ -79,19 +121,11 @@ export function addressOf(hex: string): string {
   const words = Buffer.from(hex, "hex");
   if (endianness() === "LE") words.swap32();
   if (words.length === 4) return words.join(".");
-  const groups = words.toString("hex").match(/.{4}/g) ?? [];
-  return canonicalAddress(groups.join(":"));
-}
-
-function parseUnixLine(line: string): readonly OpenSocket[] {
-  const match = /^\S+ \S+ \S+ (\S+) \S+ \S+\s+(\d+) (.+)$/.exec(line);
-  const [, flags, inode, path] = match ?? [];
-  if (flags === undefined || inode === undefined || path === undefined) return [];
-  return (Number.parseInt(flags, 16) & ACCEPTING_FLAG) === 0 ? [] : [{ kind: "unix", path, inode }];
+  return canonicalAddress(words.toString("hex").replaceAll(/(.{4})(?!$)/g, "$1:"));
 }
 
 /** Returns the same text for each spelling of an IPv6 address. Host names and addresses with a zone are returned unchanged. */
 export function canonicalAddress(host: string): string {
-  if (isIP(host) !== 6 || host.includes("%")) return host;
-  return new URL(`http://[${host}]`).hostname.slice(1, -1);
+  if (!isIPv6(host) || host.includes("%")) return host;
+  return new SocketAddress({ address: host, family: "ipv6" }).address;
 }

@@ -1,8 +1,7 @@
 // Where the services of a group listen, as the kernel has it in /proc.
 import { SocketAddress } from "node:net";
-import { endianness } from "node:os";
 import type { Files } from "@systole/core/files";
-import { linesIn } from "../../kit/file-pieces.js";
+import { addressOf, listeningRows } from "@systole/sdk/node";
 
 export interface Listener {
   readonly protocol: "tcp" | "udp";
@@ -28,7 +27,6 @@ export interface Service {
 
 type Socket = Listener & { readonly inode: string; readonly waiting: number };
 
-const STATES = { tcp: "0A", udp: "07" } as const;
 /** Linux gives ports from here on to programs that ask for any. */
 export const FIRST_RANDOM_PORT = 32_768;
 /** Listeners are among the first descriptors of a process, and a busy one has tens of thousands. */
@@ -46,10 +44,7 @@ export class Listeners {
   /** One entry for each service. Undefined: its processes are not known. */
   async of(services: readonly Service[]): Promise<readonly (readonly Listener[] | undefined)[]> {
     if (services.length === 0) return [];
-    const tables = (["tcp", "udp"] as const).flatMap((one) => [
-      socketsIn(this.files, one, ""),
-      socketsIn(this.files, one, "6"),
-    ]);
+    const tables = [socketsIn(this.files, "tcp"), socketsIn(this.files, "udp")];
     const all = (await Promise.all(tables)).flat();
     const inodes = all.map(({ inode }) => inode).join();
     if (inodes !== this.inodes) this.owned.clear();
@@ -69,9 +64,7 @@ export class Listeners {
 /** The connections, and the bytes of datagrams, that wait for a process at these ports, such as `80/tcp`. */
 export async function waitingAt(files: Files, ports: readonly string[]): Promise<number> {
   const protocols = (["tcp", "udp"] as const).filter((one) => ports.some((port) => port.endsWith(one)));
-  const sockets = await Promise.all(
-    protocols.flatMap((one) => [socketsIn(files, one, ""), socketsIn(files, one, "6")]),
-  );
+  const sockets = await Promise.all(protocols.map((one) => socketsIn(files, one)));
   return sockets
     .flat()
     .reduce(
@@ -86,38 +79,12 @@ export async function hasUnixSocket(files: Files, service: Service): Promise<boo
   return [...table.matchAll(/ 00010000 \w+ \w+ +(\d+)/g)].some(([, inode = ""]) => inodes?.has(inode));
 }
 
-async function socketsIn(
-  files: Files,
-  protocol: Listener["protocol"],
-  family: "" | "6",
-): Promise<readonly Socket[]> {
-  const file = await files.open(`/proc/net/${protocol}${family}`, "read").catch(() => undefined);
-  const found: Socket[] = [];
-  for await (const line of file === undefined ? [] : linesIn(file, 4096)) {
-    const [first, local = "", , state, queues = "", , , , , inode = ""] = line.trim().split(/ +/);
-    const [hex = "", digits = ""] = local.split(":");
-    const port = Number.parseInt(digits, 16);
-    const listens = state === STATES[protocol] && (protocol === "tcp" || port < FIRST_RANDOM_PORT);
-    if (listens)
-      found.push({
-        protocol,
-        address: addressOf(hex),
-        port,
-        inode,
-        waiting: Number.parseInt(queues.split(":")[1] ?? "", 16),
-      });
-    // The kernel lists the listeners before the connections.
-    else if (protocol === "tcp" && first !== "sl") break;
-  }
-  return found;
-}
-
-/** /proc has words of 32 bits in the order of the machine. */
-export function addressOf(hex: string): string {
-  const bytes = Buffer.from(hex, "hex");
-  if (endianness() === "LE") bytes.swap32();
-  if (bytes.length === 4) return bytes.join(".");
-  return plainAddress(bytes.toString("hex").replaceAll(/(.{4})(?!$)/g, "$1:"));
+async function socketsIn(files: Files, protocol: Listener["protocol"]): Promise<readonly Socket[]> {
+  return (await listeningRows(protocol, files))
+    .filter(({ localPort }) => protocol === "tcp" || localPort < FIRST_RANDOM_PORT)
+    .map(({ localHex, localPort: port, inode, waiting }) => {
+      return { protocol, address: plainAddress(addressOf(localHex)), port, inode, waiting };
+    });
 }
 
 /** One spelling for each address. */

@@ -1,5 +1,5 @@
 // Reads packets from the output of `tcpdump -w -`, and joins IPv4 fragments to UDP datagrams, because a large message is sent in many fragments.
-import { isIPv6 } from "node:net";
+import { isIPv6, SocketAddress } from "node:net";
 
 export interface Datagram {
   /** As `address:port`, with an IPv6 address in brackets. */
@@ -82,10 +82,7 @@ function withPort(address: string, port: number): string {
 
 function ipv6(packet: Uint8Array, at: number): string {
   const groups = Array.from({ length: 8 }, (_, index) => word(packet, at + index * 2).toString(16));
-  return groups
-    .join(":")
-    .replace(/\b0(:0)+\b/, ":")
-    .replace(/:{3,}/, "::");
+  return new SocketAddress({ address: groups.join(":"), family: "ipv6" }).address;
 }
 
 function word(bytes: Uint8Array, at: number): number {
