@@ -38,7 +38,7 @@ const ENGINE_ROOMS = [
   "arbiter",
 ];
 /** The files beside those folders that all of them may import. The other files there join the folders. */
-const ENGINE_BASE = "limits|lookups|nodes|once-each|operator-requests|protocol|read-json|reason|whole-state";
+const ENGINE_BASE = "limits|lookups|nodes|operator-requests|protocol|read-json|reason|whole-state";
 
 module.exports = {
   forbidden: [

@@ -84,9 +84,9 @@ async function answerOf<Answer>(response: Response): Promise<Answer> {
 }
 
 export function toBase64(text: string): string {
-  return btoa(Array.from(encoder.encode(text), (byte) => String.fromCharCode(byte)).join(""));
+  return encoder.encode(text).toBase64();
 }
 
 export function fromBase64(text: string): string {
-  return new TextDecoder().decode(Uint8Array.from(atob(text), (character) => character.charCodeAt(0)));
+  return new TextDecoder().decode(Uint8Array.fromBase64(text));
 }

@@ -1,5 +1,4 @@
 // Indexes for questions that are asked once for each group, so that the time of a decision grows with the groups and not with their square.
-import { onceEach } from "./once-each.js";
 
 /** Returns the items that have a key, in their order. */
 export type Index<Item> = (key: string) => readonly Item[];
@@ -20,9 +19,11 @@ export function indexOf<Item>(
   };
 }
 
-const setOf = onceEach((names: readonly string[]) => new Set(names));
+const sets = new WeakMap<readonly string[], ReadonlySet<string>>();
 
 /** `names` must never be modified. */
 export function isAmong(name: string, names: readonly string[] | undefined): boolean {
-  return names !== undefined && names.length > 0 && setOf(names).has(name);
+  return (
+    names !== undefined && names.length > 0 && sets.getOrInsertComputed(names, () => new Set(names)).has(name)
+  );
 }

@@ -35,7 +35,7 @@ export interface FramesAnswer {
 }
 
 export function framesCall(call: FramesCall): string {
-  return JSON.stringify({ ...call, version: 1, frames: call.frames.map(base64) });
+  return JSON.stringify({ ...call, version: 1, frames: call.frames.map((frame) => frame.toBase64()) });
 }
 
 /** Undefined when the call is invalid. Its sender is authentic, but may have another version. */
@@ -49,7 +49,7 @@ export function readFramesCall(body: string): FramesCall | undefined {
 }
 
 export function framesAnswer(answer: FramesAnswer): string {
-  return JSON.stringify({ ...answer, version: 1, frames: answer.frames.map(base64) });
+  return JSON.stringify({ ...answer, version: 1, frames: answer.frames.map((frame) => frame.toBase64()) });
 }
 
 /** Undefined when the answer is invalid. */
@@ -89,15 +89,9 @@ function framesIn(value: unknown): readonly Uint8Array[] | undefined {
   return frames;
 }
 
-function base64(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return btoa(text);
-}
-
 function bytesOf(text: string): Uint8Array | undefined {
   try {
-    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+    return Uint8Array.fromBase64(text);
   } catch {
     return undefined;
   }

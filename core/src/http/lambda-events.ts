@@ -58,7 +58,5 @@ function requestIn(event: LambdaEvent): Request {
 }
 
 function bytesOf({ body = "", isBase64Encoded }: LambdaEvent): Uint8Array<ArrayBuffer> {
-  return isBase64Encoded
-    ? Uint8Array.from(atob(body), (character) => character.charCodeAt(0))
-    : new Uint8Array(new TextEncoder().encode(body));
+  return isBase64Encoded ? Uint8Array.fromBase64(body) : new Uint8Array(new TextEncoder().encode(body));
 }

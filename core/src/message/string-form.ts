@@ -174,7 +174,7 @@ function writeLine(writer: ByteWriter, field: Field, depth: number): void {
       break;
     case "binary":
     case "compressed":
-      writer.write(encodeText(encodeBase64(field.value)));
+      writer.write(encodeText(field.value.toBase64()));
       break;
     case "list":
       writeList(writer, field.value);
@@ -216,7 +216,7 @@ export function armouredBytes(length: number): number {
 /** A sealed frame as lines of text, for serial lines, where the last line marks the end of a frame. */
 export function armour(frame: Uint8Array): Uint8Array {
   const writer = new ByteWriter();
-  writer.write(encodeText(`${ARMOUR_START}${encodeBase64(frame)}${ARMOUR_END}`));
+  writer.write(encodeText(`${ARMOUR_START}${frame.toBase64()}${ARMOUR_END}`));
   return writer.written();
 }
 
@@ -228,54 +228,19 @@ export function withoutArmour(bytes: Uint8Array): Uint8Array | undefined {
   return decodeBase64(bytes, ARMOUR_START.length, end);
 }
 
-// Base64 in heartbeat's canonical form: standard alphabet, with padding, without line breaks, and with unused bits zero. Other forms are refused, so
-// that equal values have equal lines.
-const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-const PAD = 0x3d;
-const INVALID = 0xff;
-
-const VALUES = new Uint8Array(256).fill(INVALID);
-for (let value = 0; value < ALPHABET.length; value += 1) VALUES[ALPHABET.charCodeAt(value)] = value;
-
-function encodeBase64(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += 3) {
-    const left = bytes.length - at;
-    const group = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
-    text += ALPHABET.charAt(group >> 18) + ALPHABET.charAt((group >> 12) & 63);
-    text += left > 1 ? ALPHABET.charAt((group >> 6) & 63) : "=";
-    text += left > 2 ? ALPHABET.charAt(group & 63) : "=";
-  }
-  return text;
-}
-
-/** Decodes the bytes from `start` to `end`. Undefined when they are not canonical base64. */
+/**
+ * Decodes the bytes from `start` to `end`. Undefined unless they are in heartbeat's canonical form: standard alphabet, with padding, without white space,
+ * and with unused bits zero. Equal values then have equal lines.
+ */
 function decodeBase64(bytes: Uint8Array, start: number, end: number): Uint8Array | undefined {
-  const length = end - start;
-  if (length % 4 !== 0) return undefined;
-  if (length === 0) return new Uint8Array(0);
-  const pads = bytes[end - 1] !== PAD ? 0 : bytes[end - 2] !== PAD ? 1 : 2;
-  const decoded = new Uint8Array((length / 4) * 3 - pads);
-  let out = 0;
-  for (let at = start; at < end; at += 4) {
-    const group = readGroup(bytes, at, at + 4 === end ? pads : 0);
-    if (group === undefined) return undefined;
-    // Writes beyond the end of a typed array are ignored, which drops the bytes of the padding.
-    decoded[out] = group >> 16;
-    decoded[out + 1] = (group >> 8) & 0xff;
-    decoded[out + 2] = group & 0xff;
-    out += 3;
+  const text = ASCII.decode(bytes.subarray(start, end));
+  if (/\s/.test(text)) return undefined;
+  try {
+    return Uint8Array.fromBase64(text, { lastChunkHandling: "strict" });
+  } catch {
+    return undefined;
   }
-  return decoded;
 }
 
-function readGroup(bytes: Uint8Array, at: number, pads: number): number | undefined {
-  let group = 0;
-  for (let offset = 0; offset < 4 - pads; offset += 1) {
-    const value = VALUES[bytes[at + offset] ?? 0] ?? INVALID;
-    if (value === INVALID) return undefined;
-    group |= value << (18 - 6 * offset);
-  }
-  const unusedBits = pads * 8;
-  return (group & ((1 << unusedBits) - 1)) === 0 ? group : undefined;
-}
+/** Any other byte becomes a character that base64 does not have. */
+const ASCII = new TextDecoder("utf-8", { ignoreBOM: true });

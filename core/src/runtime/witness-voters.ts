@@ -6,7 +6,6 @@ import { calledWitness, type WitnessAnswer, type WitnessCall } from "../engine/c
 import { RECORD_LIMITS } from "../engine/limits.js";
 import { asciiJson, text as readText } from "../engine/read-json.js";
 import { voterId } from "../engine/record/voters.js";
-import { byteStringOf } from "../message/byte-strings.js";
 import { type Clock, parsedJson, type WitnessRegister } from "../ports/index.js";
 import { boundedCall, reasonOf } from "./plugin-call.js";
 import { through } from "./byte-streams.js";
@@ -94,11 +93,11 @@ async function encrypted(value: unknown, key: Key): Promise<string> {
     new CompressionStream("gzip"),
   );
   const sealed = new Uint8Array(await crypto.subtle.encrypt({ name: "AES-GCM", iv }, key, packed));
-  return btoa(byteStringOf(iv) + byteStringOf(sealed));
+  return new Uint8Array([...iv, ...sealed]).toBase64();
 }
 
 async function decrypted(text: string, key: Key): Promise<unknown> {
-  const bytes = Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  const bytes = Uint8Array.fromBase64(text);
   const packed = await crypto.subtle.decrypt(
     { name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) },
     key,

@@ -1,5 +1,6 @@
 // The timing of held addresses: the times that the daemon sets for its cluster, and fixed limits.
 import type { StandardSchema } from "@systole/sdk";
+import * as v from "valibot";
 
 export interface AddressConfig {
   /** The kernel removes an address that was not renewed for this long. A multiple of 1000. Absent: addresses have no lease. */
@@ -29,68 +30,36 @@ const SECOND_MS = 1000;
 /** @limit Addresses: Longest `drain` of a planned move. */
 const MAX_DRAIN_MS = 50_000;
 
-/** Accepts `undefined` and `{ leaseMs?, exactLease?, guardMs?, deadMs?, probe?, tickle?, drainMs?, cloud? }`. */
-export const AddressConfig: StandardSchema<AddressConfig> = {
-  "~standard": {
-    version: 1,
-    vendor: "systole",
-    validate: (value = {}) => {
-      if (typeof value !== "object" || value === null || Array.isArray(value)) {
-        return { issues: [{ message: "must be an object, such as { leaseMs: 1000, deadMs: 3000 }" }] };
-      }
-      const {
-        leaseMs,
-        exactLease = false,
-        guardMs,
-        deadMs = DEFAULT_DEAD_MS,
-        probe = true,
-        tickle = true,
-        drainMs,
-        cloud,
-        ...others
-      }: Partial<Record<string, unknown>> = { ...value };
-      const issues = Object.keys(others).map((key) => ({
-        message:
-          "is not a setting; use leaseMs, exactLease, guardMs, deadMs, probe, tickle, drainMs or cloud",
-        path: [key],
-      }));
-      if (!isPositive(deadMs)) issues.push({ message: "must be a positive number", path: ["deadMs"] });
-      if (guardMs !== undefined && !isPositive(guardMs))
-        issues.push({ message: "must be a positive number", path: ["guardMs"] });
-      if (leaseMs !== undefined && !(isPositive(leaseMs) && leaseMs % SECOND_MS === 0))
-        issues.push({ message: "must be a multiple of 1000 ms", path: ["leaseMs"] });
-      for (const [key, flag] of Object.entries({ probe, tickle, exactLease }))
-        if (typeof flag !== "boolean") issues.push({ message: "must be true or false", path: [key] });
-      if (drainMs !== undefined && !isDrain(drainMs))
-        issues.push({ message: `must be a number from 0 to ${MAX_DRAIN_MS}`, path: ["drainMs"] });
-      if (cloud !== undefined && typeof cloud !== "string")
-        issues.push({ message: "must be a name", path: ["cloud"] });
-      if (issues.length > 0 || !isPositive(deadMs) || typeof probe !== "boolean") return { issues };
-      const lease = isPositive(leaseMs) ? { leaseMs, ...(exactLease === true && { exactLease }) } : {};
-      const guard = isPositive(guardMs) ? { guardMs } : {};
-      const drain = isDrain(drainMs) ? { drainMs } : {};
-      return {
-        value: {
-          deadMs,
-          ...lease,
-          ...guard,
-          ...drain,
-          ...(typeof cloud === "string" && { cloud }),
-          ...(!probe && { probe }),
-          ...(tickle === false && { tickle }),
-        },
-      };
+const OBJECT = "must be an object, such as { leaseMs: 1000, deadMs: 3000 }";
+const POSITIVE = "must be a positive number";
+const LEASE = `must be a multiple of ${SECOND_MS} ms`;
+const DRAIN = `must be a number from 0 to ${MAX_DRAIN_MS}`;
+const Positive = v.pipe(v.number(POSITIVE), v.finite(POSITIVE), v.gtValue(0, POSITIVE));
+const Flag = v.exactOptional(v.boolean("must be true or false"));
+
+export const AddressConfig: StandardSchema<AddressConfig> = v.pipe(
+  v.optional(v.unknown(), {}),
+  // valibot takes a list for an object.
+  v.check((value) => !Array.isArray(value), OBJECT),
+  v.strictObject(
+    {
+      leaseMs: v.exactOptional(v.pipe(Positive, v.multipleOf(SECOND_MS, LEASE))),
+      exactLease: Flag,
+      guardMs: v.exactOptional(Positive),
+      deadMs: v.optional(Positive, DEFAULT_DEAD_MS),
+      probe: Flag,
+      tickle: Flag,
+      drainMs: v.exactOptional(
+        v.pipe(v.number(DRAIN), v.minValue(0, DRAIN), v.maxValue(MAX_DRAIN_MS, DRAIN)),
+      ),
+      cloud: v.exactOptional(v.string("must be a name")),
     },
-  },
-};
-
-function isDrain(value: unknown): value is number {
-  return typeof value === "number" && value >= 0 && value <= MAX_DRAIN_MS;
-}
-
-function isPositive(value: unknown): value is number {
-  return typeof value === "number" && Number.isFinite(value) && value > 0;
-}
+    ({ path }) =>
+      path === undefined
+        ? OBJECT
+        : "is not a setting; use leaseMs, exactLease, guardMs, deadMs, probe, tickle, drainMs or cloud",
+  ),
+);
 
 /** Fixed limits. */
 export const ADDRESS_LIMITS = {

@@ -2,7 +2,6 @@
 // status, which membership repeats, so the only messages are proposals and requests for them.
 import { type Message, type PolicyOutput, parsedJson, textField, textMessage } from "../../ports/index.js";
 import { RECORD_LIMITS } from "../limits.js";
-import { onceEach } from "../once-each.js";
 import { asciiJson, ifValid, type Read } from "../read-json.js";
 import { Fetches } from "./fetches.js";
 import { proposalOf } from "./read-voter.js";
@@ -182,4 +181,5 @@ export class Replica<Value> {
   }
 }
 
-const textOf = onceEach((proposal: Proposal<unknown>) => asciiJson(proposal));
+const texts = new WeakMap<Proposal<unknown>, string>();
+const textOf = (proposal: Proposal<unknown>): string => texts.getOrInsertComputed(proposal, asciiJson);

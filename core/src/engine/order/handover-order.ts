@@ -1,5 +1,4 @@
 // What the constraints between groups demand of a planned change (ownership/planned-change.ts) on this node.
-import { onceEach } from "../once-each.js";
 import { holdsData, promotedBy } from "../ownership/copy-claims.js";
 import type { GroupClaim } from "../ownership/group-claim.js";
 import { because, type Reason } from "../reason.js";
@@ -66,11 +65,11 @@ export class HandoverOrder implements HandoverTerms {
   }
 
   isBound(group: GroupClaim): boolean {
-    return familiesOf(this.order.situation).has(nameOf(group));
+    return knownFamilies.getOrInsertComputed(this.order.situation, familiesOf).has(nameOf(group));
   }
 
   areBound(one: GroupClaim, other: GroupClaim): boolean {
-    const families = familiesOf(this.order.situation);
+    const families = knownFamilies.getOrInsertComputed(this.order.situation, familiesOf);
     const family = families.get(nameOf(one));
     return family !== undefined && one !== other && family === families.get(nameOf(other));
   }
@@ -217,8 +216,10 @@ export class HandoverOrder implements HandoverTerms {
   }
 }
 
+const knownFamilies = new WeakMap<Situation, ReadonlyMap<string, ReadonlySet<string>>>();
+
 /** The connected components of the graph of `together` and `start after`, by the name of each group in them. */
-const familiesOf = onceEach((situation: Situation): ReadonlyMap<string, ReadonlySet<string>> => {
+function familiesOf(situation: Situation): ReadonlyMap<string, ReadonlySet<string>> {
   const families = new Map<string, Set<string>>();
   for (const one of [
     ...situation.starts,
@@ -230,4 +231,4 @@ const familiesOf = onceEach((situation: Situation): ReadonlyMap<string, Readonly
     for (const name of families.get(second) ?? [second]) families.set(name, family.add(name));
   }
   return families;
-});
+}

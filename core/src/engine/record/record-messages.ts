@@ -8,7 +8,6 @@ import {
   textMessage,
 } from "../../ports/index.js";
 import { CONSENSUS_MESSAGE } from "../consensus/replica.js";
-import { onceEach } from "../once-each.js";
 import { asciiJson, ifValid, text, variant } from "../read-json.js";
 import {
   type ChangeId,
@@ -45,9 +44,14 @@ export function recordMessage(kept: KeptRecord, isSmall: boolean): Message {
   return messageOf(isSmall ? small : kept);
 }
 
-const messageOf = onceEach((kept: Omit<KeptRecord, "history">) =>
-  textMessage({ t: TYPE, is: "record", record: asciiJson(encodeRecord(kept)) }),
-);
+/** A record can have megabytes, and is sent again and again until it has arrived. */
+const messages = new WeakMap<object, Message>();
+
+function messageOf(kept: Omit<KeptRecord, "history">): Message {
+  return messages.getOrInsertComputed(kept, () =>
+    textMessage({ t: TYPE, is: "record", record: asciiJson(encodeRecord(kept)) }),
+  );
+}
 
 export function isAboutRecord(message: Message): boolean {
   return [TYPE, CONSENSUS_MESSAGE].includes(textField(message, "t") ?? "");
@@ -69,7 +73,8 @@ export function changeMessage(id: ChangeId, change: RecordChange, after?: string
   });
 }
 
-const changeText = onceEach((change: RecordChange) => asciiJson(change));
+const changeTexts = new WeakMap<RecordChange, string>();
+const changeText = (change: RecordChange): string => changeTexts.getOrInsertComputed(change, asciiJson);
 
 export function verdictMessage(id: ChangeId, verdict: Verdict): Message {
   return textMessage({ t: TYPE, is: "verdict", ...idFields(id), verdict: asciiJson(verdict) });
@@ -95,9 +100,13 @@ function jsonIn({ fields }: Message, name: string): unknown {
   return field && parsedField(field);
 }
 
-const parsedField = onceEach(({ type, value }: Message["fields"][number]) =>
-  type === "string" ? parsedJson(value) : undefined,
-);
+const parsedFields = new WeakMap<object, unknown>();
+
+function parsedField(field: Message["fields"][number]): unknown {
+  return field.type === "string"
+    ? parsedFields.getOrInsertComputed(field, () => parsedJson(field.value))
+    : undefined;
+}
 
 function idFields({ life, number }: ChangeId): Readonly<Record<string, string>> {
   return { life, number: String(number) };

@@ -1,6 +1,5 @@
 // The record as a flat list of settings, such as `mode alpha` or `move web`. A setting is the unit in which histories are merged.
 import type { ClusterRecord, RecordedWish, RecordStamp } from "../../ports/index.js";
-import { onceEach } from "../once-each.js";
 import { readRecord } from "./read-record.js";
 
 export type Named<Item> = Readonly<Record<string, Item>>;
@@ -19,7 +18,13 @@ const MAPS = {
   conflict: "conflicts",
 } as const;
 
-export const settingsOf: (record: ClusterRecord) => Settings = onceEach((record) => {
+const known = new WeakMap<ClusterRecord, Settings>();
+
+export function settingsOf(record: ClusterRecord): Settings {
+  return known.getOrInsertComputed(record, collectSettings);
+}
+
+function collectSettings(record: ClusterRecord): Settings {
   const { maintenance, disabled = [], wishes, attributes, configuration } = record;
   const settings = new Map<string, unknown>([["configuration", configuration]]);
   for (const [word, part] of Object.entries(MAPS))
@@ -31,7 +36,7 @@ export const settingsOf: (record: ClusterRecord) => Settings = onceEach((record)
   for (const [node, named] of Object.entries(attributes))
     for (const [name, value] of Object.entries(named)) settings.set(`attribute ${node} ${name}`, value);
   return settings;
-});
+}
 
 function settingOfWish({ kind, group, node, role }: RecordedWish): string {
   return [kind, group, ...(kind === "ban" ? [node] : []), ...(role ? [role] : [])].join(" ");
