@@ -75,9 +75,8 @@ export { Framing, mayReach, type Carrier, type FramingInit, type Opened } from "
 export type { Counters } from "./runtime/media.js";
 export { messageCodec } from "./runtime/node-parts.js";
 export type { ClusterHost, ClusterObserver } from "./runtime/node-services.js";
-export { startProblemOf } from "./runtime/start-problem.js";
+export { type StartProblems, startProblemsOf } from "./runtime/obstacles.js";
 export { predecessorOf, type Succession } from "./runtime/succession.js";
-export { complaintsOf } from "./runtime/restart-refusal.js";
 export {
   isSameData,
   isSameResource,

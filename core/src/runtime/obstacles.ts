@@ -1,4 +1,5 @@
-// Knows which resources this node cannot serve, and why. It asks their agents whenever these report a change, and tells the engine.
+// Why a resource cannot run on this node. `startProblemsOf` asks its agent whether it could start, for every part that wants to know. `Obstacles` adds
+// what agents report by themselves, such as a lost link, and tells the engine.
 import { firstOnes } from "../engine/index.js";
 import { type FieldsOf, newEvent } from "../events/index.js";
 import {
@@ -14,6 +15,7 @@ import {
 } from "../ports/index.js";
 import type { Target } from "./agent-operations.js";
 import { agentText } from "./agent-text.js";
+import { noAnswer } from "./plugin-call.js";
 
 export const OBSTACLE_LIMITS = {
   /** Pause between two questions to an agent that cannot watch, or that has found an obstacle. */
@@ -25,6 +27,39 @@ export const OBSTACLE_LIMITS = {
   /** Questions to one agent at a time. */
   atOnce: 8,
 } as const;
+
+const START_ANSWER_MS = 20_000;
+
+/**
+ * - `certain`: what the agent's `test` finds, or `validate` if it has none. Only this may keep a group from a node, because `validate` also names faults
+ *   that do not prevent a start.
+ * - `all`: what `validate` finds, or else `test`. For stopping a resource that runs, and for telling an operator.
+ * - `configured`: what `validate` finds. For a resource whose files may be yet to come.
+ */
+export type StartProblems = "certain" | "all" | "configured";
+
+/** Why a resource could not start here, in its agent's words. Empty: it could. Undefined: no answer in time. Starts nothing, and never rejects. */
+export async function startProblemsOf(
+  { agent, spec }: Target,
+  wanted: StartProblems,
+  ...within: readonly AbortSignal[]
+): Promise<readonly string[] | undefined> {
+  const signal = timeLimit(START_ANSWER_MS, ...within);
+  const ask = async (): Promise<readonly string[]> => {
+    if (wanted !== "certain" || agent.test === undefined) {
+      const found: unknown = await agent.validate(spec, signal);
+      if (!Array.isArray(found)) return [noAnswer(agent, `validate ${spec.name}`, found)];
+      if (found.length > 0 || wanted === "configured") return found.map(String);
+    }
+    const reason: unknown = await agent.test?.(spec, signal);
+    return typeof reason === "string" ? [reason] : [];
+  };
+  const problems = await waitFor(
+    ask().catch((error: unknown) => [errorText(error)]),
+    { signal },
+  );
+  return signal.aborted ? undefined : problems?.map((problem) => agentText(problem, spec));
+}
 
 interface ObstaclesInit {
   readonly clock: Clock;

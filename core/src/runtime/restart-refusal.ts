@@ -1,16 +1,8 @@
 // Refuses a `systole restart` if a resource could not start again. The agents of all resources that would stop are asked first.
 import { groupNames } from "../engine/index.js";
-import {
-  timeLimit,
-  type GroupView,
-  type PlacementRules,
-  type PolicyView,
-  errorText,
-  waitFor,
-} from "../ports/index.js";
+import type { GroupView, PlacementRules, PolicyView } from "../ports/index.js";
 import type { Target } from "./agent-operations.js";
-import { agentText } from "./agent-text.js";
-import { noAnswer } from "./plugin-call.js";
+import { startProblemsOf } from "./obstacles.js";
 
 export interface OnThisNode {
   readonly node: string;
@@ -27,8 +19,8 @@ export async function restartRefusal(name: string, here: OnThisNode): Promise<st
     resources.map(async (resource) => {
       const target = here.targets.get(resource);
       // An agent that does not answer in time does not prevent the restart.
-      const complaints = target === undefined ? [] : ((await complaintsOf(target)) ?? []);
-      return complaints.length === 0 ? [] : [`${resource} could not start again: ${complaints.join("; ")}`];
+      const problems = target === undefined ? [] : ((await startProblemsOf(target, "all")) ?? []);
+      return problems.length === 0 ? [] : [`${resource} could not start again: ${problems.join("; ")}`];
     }),
   );
   const reasons = answers.flat();
@@ -73,27 +65,4 @@ function followersOf(group: string, rules: PlacementRules | undefined): Readonly
 
 function nameOf({ key, copyOf }: GroupView): string {
   return copyOf ?? key;
-}
-
-const ANSWER_WITHIN_MS = 20_000;
-
-/**
- * Asks an agent whether a resource could start on this node, without changing anything. Returns the problems in its own words. Undefined: it has not
- * answered in time. Never rejects.
- */
-export async function complaintsOf(
-  { agent, spec }: Target,
-  ...within: readonly AbortSignal[]
-): Promise<readonly string[] | undefined> {
-  const signal = timeLimit(ANSWER_WITHIN_MS, ...within);
-  const asked = async (): Promise<readonly string[]> => {
-    try {
-      const answer: unknown = await agent.validate(spec, signal);
-      if (Array.isArray(answer)) return answer.map((one) => String(one));
-      return [noAnswer(agent, `validate ${spec.name}`, answer)];
-    } catch (error) {
-      return [errorText(error)];
-    }
-  };
-  return (await waitFor(asked(), { signal }))?.map((complaint) => agentText(complaint, spec));
 }

@@ -1,6 +1,6 @@
 // Findings about this machine that need no daemon: resources that cannot run here, little disk space, and a clock that is not synchronised.
 import { dirname } from "node:path";
-import { type ClusterModel, mayRun, specOf, startProblemOf } from "@systole/core";
+import { type ClusterModel, specOf } from "@systole/core";
 import type { Files } from "@systole/core/files";
 import type { Machine } from "../../kit/machine.js";
 import { timeLimit } from "../../kit/time.js";
@@ -10,7 +10,7 @@ import { resourceRisks } from "../../node/config/resource-risks.js";
 import { journalDirectory } from "../../node/journal/read-journal.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
 import type { ManagedResource } from "../../node/plugins/lone-setup.js";
-import { type AgentRefusal, agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
+import { agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
 import { newFinding } from "../../node/problems/problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadLosses, loadNeeds } from "../sync/index.js";
@@ -28,11 +28,7 @@ export async function resourceFindings(
   const { model, problems } = loaded;
   if (model === undefined || hasErrors(problems) || hasErrors(await refusals(machine, loaded, haDir)))
     return [newFinding("configuration-errors", [], {})];
-  const refused = await agentRefusals(machine, model);
-  const unfit: readonly Finding[] = [
-    ...refused,
-    ...(await failedTests(machine, model, new Set(refused.map(({ resource }) => resource)))),
-  ]
+  const unfit: readonly Finding[] = (await agentRefusals(machine, model, "all"))
     .filter(({ resource }) => isReady(resource, model, status))
     .map(({ resource, reason }) => newFinding("resource-unfit", [resource], { resource, reason }));
   const outdated = await runningWhere(machine, model, status, ({ agent, spec }) =>
@@ -76,25 +72,6 @@ export async function untriedServices(
   return runningWhere(machine, model, status, (one) =>
     untested.has(one.group) && one.agent.loadedAtMs ? runsWithOlderFiles(machine, one) : undefined,
   );
-}
-
-/** The resources, other than `known` ones, whose agent refuses their files. */
-async function failedTests(
-  machine: Machine,
-  model: ClusterModel,
-  known: ReadonlySet<string>,
-): Promise<readonly Pick<AgentRefusal, "resource" | "reason">[]> {
-  const members = model.groups
-    .flatMap(({ key, resources }) => (mayRun(model, key, model.self) ? resources : []))
-    .filter(({ name }) => !known.has(name));
-  const agents = await agentsOf(machine, model, [...new Set(members.map(({ agent }) => agent))]);
-  const tests = members.map(async ({ name: resource, agent: name }) => {
-    const [agent, spec] = [agents.get(name), specOf(model, resource)];
-    if (agent?.test === undefined || spec === undefined) return [];
-    const { reason } = (await startProblemOf({ agent, spec })) ?? { reason: "its test does not end" };
-    return reason === undefined ? [] : [{ resource, reason }];
-  });
-  return (await Promise.all(tests)).flat();
 }
 
 /** A fence device does not help a service whose data stays behind. `asksAgents`: they need root. */

@@ -1,5 +1,5 @@
 // Asks the agents whether the services that run elsewhere, and copies that have failed, could start here.
-import { startProblemOf } from "@systole/core";
+import { startProblemsOf } from "@systole/core";
 import { typed } from "@systole/core/events";
 import type { Files } from "@systole/core/files";
 import type { DaemonContext } from "../../node/peers/service.js";
@@ -32,9 +32,9 @@ export function stoppedServices(context: DaemonContext): Source {
     const last = verdicts.get(spec);
     if ((!isInDoubt && last?.files === files && context.machine.clock.nowMs() < last.untilMs) || isBusy())
       return;
-    const answer = await startProblemOf(resource, signal);
+    const answer = await startProblemsOf(resource, "certain", signal);
     // An agent that does not answer keeps its last verdict.
-    const reason = answer === undefined ? last?.reason : answer.reason;
+    const reason = answer === undefined ? last?.reason : answer[0];
     const { good, bad } = files === "" ? HOLDS_MS.other : HOLDS_MS.withFiles;
     verdicts.set(spec, {
       files,

@@ -1,5 +1,5 @@
 // The service `replica-test`: says why the copy on this node could not start again with its files as they are.
-import { specOf, startProblemOf } from "@systole/core";
+import { specOf, startProblemsOf } from "@systole/core";
 import * as v from "valibot";
 import type { Service } from "../../node/peers/service.js";
 
@@ -14,6 +14,7 @@ export const testService: Service<string> = {
       .find(({ name }) => name === resource);
     const [agent, spec] = [member && handle.agent?.(member.agent), specOf(model(), resource)];
     if (spec === undefined || agent?.test === undefined) return {};
-    return (await startProblemOf({ agent, spec }, signal)) ?? {};
+    const [reason] = (await startProblemsOf({ agent, spec }, "certain", signal)) ?? [];
+    return { reason };
   },
 };

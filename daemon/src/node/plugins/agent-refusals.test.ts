@@ -24,7 +24,7 @@ it(
     const { draft, problems } = loadedFrom(made);
     expect(problems).toEqual([]);
     if (draft === undefined) throw new Error("no model");
-    const refusals = (await agentRefusals(machine, draft)).filter(({ resource }) =>
+    const refusals = (await agentRefusals(machine, draft, "configured")).filter(({ resource }) =>
       resource.startsWith("nginx"),
     );
     const isRoot = process.getuid?.() === 0;

@@ -2,9 +2,10 @@
 // Nothing is started.
 import { join } from "node:path";
 import {
-  complaintsOf,
   isSameResource,
   specOf,
+  type StartProblems,
+  startProblemsOf,
   type ClusterModel,
   type PluginUse,
   checkCluster,
@@ -62,7 +63,8 @@ export async function unfitResources(
   isAsked?: (spec: ResourceSpec) => boolean,
 ): Promise<readonly Problem[]> {
   const found = new Problems(resourcesPath);
-  const refusals = draft === undefined ? [] : await agentRefusals(machine, draft, withinMs, isAsked);
+  const refusals =
+    draft === undefined ? [] : await agentRefusals(machine, draft, "configured", withinMs, isAsked);
   for (const { resource, reason, mayPass } of refusals) {
     const place = resourcePlaces.get(resource) ?? WHOLE_FILE;
     const isKnown = ({ file, line, column }: Problem): boolean =>
@@ -170,6 +172,7 @@ interface Question {
 export async function agentRefusals(
   machine: Machine,
   model: ClusterModel,
+  wanted: StartProblems,
   withinMs = ALL_WITHIN_MS,
   isAsked: (spec: ResourceSpec) => boolean = () => true,
 ): Promise<readonly AgentRefusal[]> {
@@ -178,7 +181,7 @@ export async function agentRefusals(
   const everything = timeLimit(machine.clock, withinMs);
   const answers = await new Semaphore(AT_ONCE).map(questions, async (question) => {
     const agent = agents.get(question.member.agent);
-    return agent === undefined ? [] : refusalsOf(agent, question, everything);
+    return agent === undefined ? [] : refusalsOf(agent, question, wanted, everything);
   });
   return answers.flat();
 }
@@ -186,10 +189,11 @@ export async function agentRefusals(
 async function refusalsOf(
   agent: ResourceAgent,
   { member, spec, mayPass }: Question,
+  wanted: StartProblems,
   everything: AbortSignal,
 ): Promise<readonly AgentRefusal[]> {
   if (everything.aborted) return [];
-  const complaints = await complaintsOf({ agent, spec }, everything);
+  const complaints = await startProblemsOf({ agent, spec }, wanted, everything);
   if (complaints === undefined)
     return [
       { resource: member.name, reason: "its agent does not answer whether it can run here", mayPass: true },
