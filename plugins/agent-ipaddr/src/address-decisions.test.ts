@@ -65,7 +65,7 @@ describe("the configuration of agent-ipaddr", () => {
       { leaseMs: 1000, deadMs: 3000 },
     ],
   ])("accepts %j", (given, value) => {
-    expect(validate(given)).toEqual({ value });
+    expect(validate(given)).toEqual({ value, typed: true });
   });
 
   it.each([
