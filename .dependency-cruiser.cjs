@@ -187,7 +187,7 @@ module.exports = {
         path: "^sdk/src",
         pathNot: `^sdk/src/(functions/(node|settings|function-protocol)|node/.+|daemon/.+|testing/fuzz-targets)\\.ts$|${test}`,
       },
-      to: { pathNot: "^(sdk/src|core/(src|dist)/(ports|http))" },
+      to: { pathNot: "^(sdk/src|core/(src|dist)/(ports|http|host/virtual-clock))" },
     },
     {
       name: "the-witness-sees-the-sdk-only",

@@ -3,7 +3,7 @@ import { withoutSecrets } from "@systole/core/ports";
 import { describe, expect, it } from "vitest";
 import { hidingSecrets, readParameters, readSecret, type SecretPlaces } from "./secrets.js";
 import { MemoryProcesses } from "./testkit/memory-services.js";
-import { VirtualClock } from "./testkit/virtual-clock.js";
+import { VirtualClock } from "@systole/core/virtual-clock";
 
 const files: Readonly<Record<string, { text: string; mode: number }>> = {
   "/etc/pdu.secret": { text: "hunter2\n", mode: 0o100600 },

@@ -19,6 +19,7 @@ export type { Observed, Observer } from "./observer.js";
 export { majorityOf, reachedOf, SimulatedWitness, type WitnessTimings } from "./quorums.js";
 export { DISK, type WatchdogBehaviour } from "./watchdog.js";
 export { Random } from "./random.js";
+export { Timeline } from "./timeline.js";
 export { allChecks } from "./checks/all-checks.js";
 export { Complaints, type Complaint } from "./checks/complaints.js";
 export { unrest } from "./checks/liveness.js";

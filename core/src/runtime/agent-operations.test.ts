@@ -8,7 +8,7 @@ import type {
   ResourceAgent,
   ResourceSpec,
 } from "../ports/index.js";
-import { JumpingClock } from "../testing/test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
 import { Operations, SharedServices } from "./agent-operations.js";
 
 interface Call {
@@ -24,7 +24,7 @@ const running: OperationResult = { ok: true, state: "running" };
 const stopped: OperationResult = { ok: true, state: "stopped" };
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
-let clock: JumpingClock;
+let clock: VirtualClock;
 let calls: Call[];
 let reports: [number, OperationResult][];
 let told: EngineEvent[];
@@ -56,7 +56,7 @@ function call(index: number): Call {
 const asked = (): string[] => calls.map(({ action, resource }) => `${action} ${resource}`);
 
 beforeEach(() => {
-  clock = new JumpingClock();
+  clock = new VirtualClock();
   calls = [];
   reports = [];
   told = [];

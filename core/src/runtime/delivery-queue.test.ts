@@ -1,11 +1,12 @@
 // Tests what a receiver of alerts can say besides yes and no. notifications.test.ts has the rest of the queue.
 import { expect, it } from "vitest";
-import { JumpingClock, RecordedLog } from "../testing/test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
+import { RecordedLog, untilSettled } from "../testing/test-fixtures.js";
 import { type Deliverable, type Delivered, DeliveryQueue } from "./delivery-queue.js";
 
 /** A queue whose receiver gives these answers, and then accepts everything. */
 function queueWith(...answers: Delivered[]) {
-  const clock = new JumpingClock();
+  const clock = new VirtualClock();
   const beganMs = clock.nowMs();
   const attempts: string[] = [];
   const queue = new DeliveryQueue<Deliverable>(
@@ -23,7 +24,7 @@ function queueWith(...answers: Delivered[]) {
     () => undefined,
   );
   const pass = (ms: number): Promise<unknown> =>
-    clock.until(new Promise<void>((resolve) => clock.wakeAt(clock.nowMs() + ms, resolve)));
+    untilSettled(clock, new Promise<void>((resolve) => clock.wakeAt(clock.nowMs() + ms, resolve)));
   return { pass, queue, attempts, add: (name: string) => queue.add({ name, atWallMs: clock.wallMs() }) };
 }
 

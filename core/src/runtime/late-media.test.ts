@@ -1,7 +1,8 @@
 // Tests the start of a node of which some media do not start.
 import { expect, it } from "vitest";
 import { pause } from "../ports/index.js";
-import { JumpingClock } from "../testing/test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
+import { untilSettled } from "../testing/test-fixtures.js";
 import { Lifecycle } from "./compose-plugins.js";
 import { withLateMedia } from "./late-media.js";
 
@@ -11,7 +12,7 @@ const fails = (): Promise<void> => Promise.reject(new Error("no device"));
 
 /** A medium whose name begins with `ping` only probes a host. */
 async function lived(media: readonly (readonly [string, () => Promise<void>])[]) {
-  const [clock, heard] = [new JumpingClock(), [] as (string | undefined)[]];
+  const [clock, heard] = [new VirtualClock(), [] as (string | undefined)[]];
   const parts = media.map(([medium, start]) => {
     const supports = { probe: medium.startsWith("ping") ? "gateway" : undefined };
     return {
@@ -32,7 +33,7 @@ async function lived(media: readonly (readonly [string, () => Promise<void>])[])
     await pause(clock, 60_000, signal);
     await lifecycle.stop(signal);
   };
-  return { heard, clock, result: await clock.until(life()) };
+  return { heard, clock, result: await untilSettled(clock, life()) };
 }
 
 it.each([

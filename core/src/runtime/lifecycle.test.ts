@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { SystoleError, type Startable } from "../ports/index.js";
 import { Lifecycle, type LifecyclePart } from "./compose-plugins.js";
-import { JumpingClock } from "../testing/test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
+import { untilSettled } from "../testing/test-fixtures.js";
 
 const DEADLINES = { startMs: 100, stopMs: 50, releaseMs: 10 };
 
@@ -32,7 +33,7 @@ function row(log: string[], parts: Readonly<Record<string, Partial<Startable>>>)
 
 function setUp(parts: Readonly<Record<string, Partial<Startable>>>) {
   const log: string[] = [];
-  const clock = new JumpingClock();
+  const clock = new VirtualClock();
   return { log, clock, lifecycle: new Lifecycle(row(log, parts), clock, DEADLINES) };
 }
 
@@ -53,7 +54,7 @@ describe("Lifecycle", () => {
   it("stops everything when a start fails, names the part, and passes on whether a retry can help", async () => {
     const cause = new SystoleError("TRANSPORT_START_FAILED", "port in use", { retryable: true });
     const { log, clock, lifecycle } = setUp({ a: {}, b: { start: () => Promise.reject(cause) }, c: {} });
-    const error = errorOf(await clock.until(lifecycle.start(signal())));
+    const error = errorOf(await untilSettled(clock, lifecycle.start(signal())));
     expect(log).toEqual(["+a", "+b", "-b", "-a"]);
     expect(error).toMatchObject({ code: "PLUGIN_START_FAILED", retryable: true, cause });
     expect(error.message).toMatch(/transport:b of plugin demo did not start: it failed: port in use/);
@@ -66,7 +67,7 @@ describe("Lifecycle", () => {
       [untilAborted, /100 ms and then failed: gave up/],
     ] as const) {
       const { log, clock, lifecycle } = setUp({ a: {}, b: { start } });
-      const error = errorOf(await clock.until(lifecycle.start(signal())));
+      const error = errorOf(await untilSettled(clock, lifecycle.start(signal())));
       expect(error.message).toMatch(said);
       expect(error.details).toMatchObject({ name: "b", outcome: "timeout" });
       expect(log).toEqual(["+a", "+b", "-b", "-a"]);
@@ -82,7 +83,7 @@ describe("Lifecycle", () => {
     const starting = lifecycle.start(caller.signal);
     await new Promise((resolve) => setImmediate(resolve));
     caller.abort();
-    const error = errorOf(await clock.until(starting));
+    const error = errorOf(await untilSettled(clock, starting));
     expect(error.details).toMatchObject({ outcome: "aborted", stopFailures: [] });
     expect(log).toEqual(["+a", "+b", "-b", "-a"]);
   });
@@ -94,7 +95,7 @@ describe("Lifecycle", () => {
       c: { stop: never },
     });
     await lifecycle.start(signal());
-    const error = errorOf(await clock.until(lifecycle.stop(signal())));
+    const error = errorOf(await untilSettled(clock, lifecycle.stop(signal())));
     expect(log.slice(3)).toEqual(["-c", "-b", "-a"]);
     expect(error.code).toBe("PLUGIN_STOP_FAILED");
     expect(error.details["failures"]).toMatchObject(
@@ -110,7 +111,7 @@ describe("Lifecycle", () => {
       a: { stop: (inner) => untilAborted(inner).catch(() => undefined) },
     });
     await lifecycle.start(signal());
-    expect(await clock.until(lifecycle.stop(signal()))).toMatchObject({ status: "fulfilled" });
+    expect(await untilSettled(clock, lifecycle.stop(signal()))).toMatchObject({ status: "fulfilled" });
   });
 
   it("stops the parts that have started when `stop` is called during a start", async () => {
@@ -118,7 +119,7 @@ describe("Lifecycle", () => {
     const starting = lifecycle.start(signal());
     const started = Promise.allSettled([starting]);
     await new Promise((resolve) => setImmediate(resolve));
-    await clock.until(lifecycle.stop(signal()));
+    await untilSettled(clock, lifecycle.stop(signal()));
     expect(log).toEqual(["+a", "+b", "-b", "-a"]);
     const [result] = await started;
     expect(errorOf(result).details).toMatchObject({ outcome: "aborted" });

@@ -11,7 +11,8 @@ import {
   type MembershipInit,
   type Message,
 } from "../ports/index.js";
-import { JumpingClock } from "../testing/test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
+import { untilSettled } from "../testing/test-fixtures.js";
 import type { MediaInit } from "./media.js";
 import { mediaOver, RecordingTransport } from "./testkit/recorded-media.js";
 
@@ -143,8 +144,8 @@ describe("a medium", () => {
     expect(hints).toEqual(["eth0 cluster1"]);
     expect(media.counters().framesRefused).toEqual({ retained: 1 });
     expect(events.map(({ name }) => name)).toEqual(["frame.refused"]);
-    const clock = new JumpingClock();
-    await clock.until(media.close(clock, []));
+    const clock = new VirtualClock();
+    await untilSettled(clock, media.close(clock, []));
     transport.receiver?.hinted?.("cluster1");
     expect([hints.length, received.length]).toEqual([1, 0]);
   });

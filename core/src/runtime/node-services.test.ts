@@ -1,12 +1,13 @@
 import { expect, it } from "vitest";
 import { EnginePulse } from "./node-services.js";
-import { JumpingClock, RecordedLog } from "../testing/test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
+import { RecordedLog } from "../testing/test-fixtures.js";
 
 it("the pulse rings for every listener, even if one throws, until they unsubscribe", () => {
   const logger = new RecordedLog();
   let observed = 0;
   const pulse = new EnginePulse(
-    { clock: new JumpingClock(), logger, observer: { pulsed: () => (observed += 1) } },
+    { clock: new VirtualClock(), logger, observer: { pulsed: () => (observed += 1) } },
     1000,
   );
   const heard: string[] = [];
@@ -27,7 +28,7 @@ it("the pulse rings for every listener, even if one throws, until they unsubscri
 });
 
 it("the pulse rings four times per keepalive, however many nodes are answered", () => {
-  const clock = new JumpingClock();
+  const clock = new VirtualClock();
   let rings = 0;
   const pulse = new EnginePulse(
     { clock, logger: new RecordedLog(), observer: { pulsed: () => (rings += 1) } },

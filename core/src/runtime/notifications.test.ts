@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { ClusterEvent, EngineEvent, Notifier } from "../ports/index.js";
-import { JumpingClock, RecordedLog } from "../testing/test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
+import { RecordedLog, untilSettled } from "../testing/test-fixtures.js";
 import { DELIVERY_LIMITS } from "./delivery-queue.js";
 import { NOTIFICATION_LIMITS, QueueInMemory, recipientOf } from "./notifications.js";
 
@@ -10,11 +11,11 @@ const event = (name: string, level: EngineEvent["level"] = "info"): EngineEvent 
   return { name, level, fields: { group: "web" } };
 };
 
-let clock: JumpingClock;
+let clock: VirtualClock;
 let log: RecordedLog;
 
 beforeEach(() => {
-  clock = new JumpingClock();
+  clock = new VirtualClock({ epochMs: 0 });
   log = new RecordedLog();
 });
 
@@ -47,7 +48,7 @@ describe("notifications", () => {
     notifications.add(event("message.stale", "debug"));
     notifications.add(event("group.start-failed", "warn"));
     notifications.add(event("resource.stop-failed", "error"));
-    await clock.until(notifications.close());
+    await untilSettled(clock, notifications.close());
     expect(heard.map(({ name, severity }) => `${severity} ${name}`)).toEqual([
       "info node.changed",
       "warning group.start-failed",
@@ -69,7 +70,7 @@ describe("notifications", () => {
       },
     });
     for (const name of ["refused", "good", "late"]) notifications.add(event(name));
-    await clock.until(notifications.emptied());
+    await untilSettled(clock, notifications.emptied());
     expect(heard).toEqual(["good"]);
     expect(log.of("notifier.dropped")).toHaveLength(5);
     expect(log.of("notifier.failed")).toContainEqual({
@@ -91,7 +92,7 @@ describe("notifications", () => {
     });
     notifications.add(event("one"));
     notifications.add(event("two"));
-    await clock.until(notifications.emptied());
+    await untilSettled(clock, notifications.emptied());
     expect(heard).toEqual(["one", "one", "one", "two"]);
     expect(log.of("notifier.failed")[0]).toMatchObject({
       reason: "fetch failed; connect ECONNREFUSED 192.0.2.9:80",
@@ -111,10 +112,10 @@ describe("notifications", () => {
     await Promise.resolve();
     for (let count = 1; count < queue + 3; count += 1) notifications.add(event(`event.${count}`));
     const later = deadlineMs + releaseMs + 1;
-    await clock.until(new Promise((resolve) => void clock.wakeAt(later, () => resolve(0))));
+    await untilSettled(clock, new Promise((resolve) => void clock.wakeAt(later, () => resolve(0))));
     expect(heard).toEqual(["event.0"]);
     release();
-    await clock.until(notifications.close());
+    await untilSettled(clock, notifications.close());
     expect(heard.slice(0, 2)).toEqual(["event.0", "event.3"]);
     expect(heard.at(-1)).toBe(`event.${queue + 2}`);
     expect(log.of("notifier.dropped")).toHaveLength(3);
@@ -125,7 +126,7 @@ describe("notifications", () => {
     const notifications = telling({ slow: async ({ name }) => void heard.push(name) });
     for (const name of ["first", "node.changed"]) notifications.add(event(name));
     for (let count = 0; count < 1000; count += 1) notifications.add(event("group.claimed"));
-    await clock.until(notifications.close());
+    await untilSettled(clock, notifications.close());
     expect(heard.slice(0, 3)).toEqual(["first", "node.changed", "group.claimed"]);
   });
 
@@ -133,9 +134,9 @@ describe("notifications", () => {
     const notifications = telling({ hangs: () => new Promise(() => undefined) });
     notifications.add(event("one"));
     notifications.add(event("two"));
-    await clock.until(notifications.close());
+    await untilSettled(clock, notifications.close());
     expect(clock.nowMs()).toBeLessThanOrEqual(flushMs + releaseMs);
     notifications.add(event("three"));
-    await clock.until(notifications.emptied());
+    await untilSettled(clock, notifications.emptied());
   });
 });

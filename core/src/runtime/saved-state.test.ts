@@ -1,11 +1,12 @@
 import { beforeEach, expect, it } from "vitest";
 import type { Store } from "../ports/index.js";
 import { StateWriter } from "./saved-state.js";
-import { JumpingClock, RecordedLog } from "../testing/test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
+import { RecordedLog, untilSettled } from "../testing/test-fixtures.js";
 
 let isFull: boolean;
 let written: string[];
-let clock: JumpingClock;
+let clock: VirtualClock;
 let log: RecordedLog;
 const store: Pick<Store, "write"> = {
   write: (_name, bytes) => {
@@ -17,7 +18,7 @@ const store: Pick<Store, "write"> = {
 beforeEach(() => {
   isFull = true;
   written = [];
-  clock = new JumpingClock();
+  clock = new VirtualClock();
   log = new RecordedLog();
 });
 const writer = () => new StateWriter(store as Store, "policy", log, clock);
@@ -27,7 +28,7 @@ it("repeats a failed write when the disk has space again", async () => {
   state.save(1);
   await expect.poll(() => log.of("state.write-failed").length).toBe(1);
   isFull = false;
-  await clock.until(expect.poll(() => written).toEqual(["1"]));
+  await untilSettled(clock, expect.poll(() => written).toEqual(["1"]));
   expect(written).toEqual(["1"]);
 });
 

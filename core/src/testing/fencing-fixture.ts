@@ -10,7 +10,8 @@ import type {
 import { FenceHistory, type FenceRecord } from "../runtime/fencing/fence-history.js";
 import { fencingBy, type FencingConfig } from "../runtime/fencing/fencing-config.js";
 import { FenceHooks, Fencing } from "../runtime/fencing/fencing.js";
-import { JumpingClock } from "./test-fixtures.js";
+import { VirtualClock } from "../host/virtual-clock.js";
+import { untilSettled } from "./test-fixtures.js";
 
 const RULES = { delayMs: {}, priorityDelayMs: 0, retryMs: 5000, longestRetryMs: 60_000, attempts: 0 };
 
@@ -68,7 +69,7 @@ export async function fence(
   devices: Readonly<Record<string, Partial<FenceDevice>>>,
   { config = {}, exitCodes = {}, stderr = "no\n", onlyIfOff = false }: FenceOptions = {},
 ): Promise<FenceOutcome> {
-  const clock = new JumpingClock();
+  const clock = new VirtualClock();
   const asked: string[] = [];
   const events: EngineEvent[] = [];
   const programs: ProcessRequest[] = [];
@@ -103,7 +104,7 @@ export async function fence(
     },
   });
   fencing.request(7, "two", "it fell silent", { onlyIfOff });
-  const settled = await clock.until(reported);
+  const settled = await untilSettled(clock, reported);
   if (settled.status === "rejected") throw settled.reason;
   const elapsedMs = clock.nowMs();
   await new Promise((resolve) => setImmediate(resolve));

@@ -1,6 +1,7 @@
 // Shared by tests: a new engine, a clock that skips waiting times, and a logger that records.
+import type { VirtualClock } from "../host/virtual-clock.js";
 import { haresourcesPolicy, createEngine, heartbeatMembership, type Engine } from "../engine/index.js";
-import type { Clock, LogFields, Logger } from "../ports/index.js";
+import type { LogFields, Logger } from "../ports/index.js";
 
 export const KEEPALIVE_MS = 100;
 const DEAD_MS = 1000;
@@ -57,38 +58,17 @@ export function newEngine(restored: { readonly policy?: unknown; readonly nodes?
   return createEngine({ self, membership, policy, timings });
 }
 
-/** A clock that only a test moves. `until` jumps to the next timer as soon as all other work has ended, so that hours pass at once. */
-export class JumpingClock implements Clock {
-  #nowMs = 0;
-  readonly #alarms = new Set<{ readonly atMs: number; readonly wake: () => void }>();
-  nowMs = () => this.#nowMs;
-  wallMs = () => this.#nowMs;
-  wakeAt(atMs: number, wake: () => void): () => void {
-    const alarm = { atMs, wake };
-    this.#alarms.add(alarm);
-    return () => void this.#alarms.delete(alarm);
-  }
-  get pending(): number {
-    return this.#alarms.size;
-  }
-  advance(byMs: number): void {
-    this.#nowMs += byMs;
-    for (const alarm of [...this.#alarms].toSorted((one, other) => one.atMs - other.atMs)) {
-      if (alarm.atMs <= this.#nowMs && this.#alarms.delete(alarm)) alarm.wake();
-    }
-  }
-  async until<T>(promise: Promise<T>): Promise<PromiseSettledResult<T>> {
-    const progress: { result?: PromiseSettledResult<T> } = {};
-    void Promise.allSettled([promise]).then(([settled]) => (progress.result = settled));
-    for (;;) {
-      await new Promise((resolve) => setImmediate(resolve));
-      if (progress.result !== undefined) return progress.result;
-      const [next] = [...this.#alarms].toSorted((one, other) => one.atMs - other.atMs);
-      if (next === undefined) continue;
-      this.#alarms.delete(next);
-      this.#nowMs = next.atMs;
-      next.wake();
-    }
+/** Jumps to the next timer whenever all other work has ended, so that hours pass at once. */
+export async function untilSettled<T>(
+  clock: VirtualClock,
+  promise: Promise<T>,
+): Promise<PromiseSettledResult<T>> {
+  const progress: { result?: PromiseSettledResult<T> } = {};
+  void Promise.allSettled([promise]).then(([settled]) => (progress.result = settled));
+  for (;;) {
+    await new Promise((resolve) => setImmediate(resolve));
+    if (progress.result !== undefined) return progress.result;
+    clock.fireNext();
   }
 }
 

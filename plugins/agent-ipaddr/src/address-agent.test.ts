@@ -2,7 +2,7 @@ import { SystoleError, type HeldAddress, type Logger, type ResourceSpec } from "
 import { beforeEach, describe, expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
 import agentIpaddr from "./index.js";
-import { fakeInterface, FakeNetwork, idleKeeper } from "./testing/fake-network.js";
+import { fakeInterface, RecordingNetwork, idleKeeper } from "./testing/recording-network.js";
 
 const signal = new AbortController().signal;
 const resource = (text: string): ResourceSpec => ({ name: text, args: [text], parameters: {} });
@@ -20,7 +20,7 @@ const stopped = { ok: true, state: "stopped" };
 const broken = (reason: unknown) => ({ ok: true, state: "failed", reason });
 
 describe("the address agent", () => {
-  let network: FakeNetwork;
+  let network: RecordingNetwork;
   let agent: AddressAgent;
   let logged: string[];
 
@@ -28,7 +28,7 @@ describe("the address agent", () => {
     logged = [];
     const record = (event: string): void => void logged.push(event);
     const log: Logger = { debug: record, info: record, warn: record, error: record, child: () => log };
-    network = new FakeNetwork();
+    network = new RecordingNetwork();
     agent = new AddressAgent(network, idleKeeper(network, log), log);
   });
 
@@ -60,13 +60,13 @@ describe("the address agent", () => {
     });
 
     it("takes a missing interface and prefix length from the route", async () => {
-      network.routes.set("10.0.0.100", { interface: "eth1", onLinkPrefixLength: 22 });
+      network.setRoute("10.0.0.100", { interface: "eth1", onLinkPrefixLength: 22 });
       expect(await agent.start(resource("10.0.0.100"), signal)).toEqual(running);
       expect(network.held).toEqual([held({ interface: "eth1", prefixLength: 22, broadcast: "10.0.3.255" })]);
     });
 
     it("prefers the configured prefix length and broadcast address to those of the route", async () => {
-      network.routes.set("10.0.0.100", { interface: "eth1", onLinkPrefixLength: 22 });
+      network.setRoute("10.0.0.100", { interface: "eth1", onLinkPrefixLength: 22 });
       expect(await agent.start(resource("10.0.0.100/25/10.0.0.9"), signal)).toEqual(running);
       expect(network.held).toEqual([held({ interface: "eth1", prefixLength: 25, broadcast: "10.0.0.9" })]);
     });
@@ -87,7 +87,7 @@ describe("the address agent", () => {
       ["reached through a gateway", { interface: "eth0", source: "10.9.0.1" }],
       ["without a route", undefined],
     ])("cannot run on this node if the address is %s", async (_, route) => {
-      if (route !== undefined) network.routes.set("10.0.0.100", route);
+      if (route !== undefined) network.setRoute("10.0.0.100", route);
       expect(await agent.start(resource("10.0.0.100/24"), signal)).toEqual({
         ok: false,
         kind: "not-here",
@@ -282,9 +282,9 @@ describe("the address agent", () => {
   describe("validate", () => {
     it("reports no problem for an address that this node can hold", async () => {
       expect(await agent.validate(VIP, signal)).toEqual([]);
-      network.routes.set("10.0.0.100", { interface: "eth0", onLinkPrefixLength: 24 });
+      network.setRoute("10.0.0.100", { interface: "eth0", onLinkPrefixLength: 24 });
       expect(await agent.validate(resource("10.0.0.100"), signal)).toEqual([]);
-      network.routes.clear();
+      network.setRoute("10.0.0.100", undefined);
       network.held = [held()];
       expect(await agent.validate(resource("10.0.0.100"), signal)).toEqual([]);
     });
@@ -299,7 +299,7 @@ describe("the address agent", () => {
 
     it("asks for the prefix length if it does not follow from the interface", async () => {
       const parameters = { ip: "10.0.0.100", nic: "eth0" };
-      network.routes.set("10.0.0.100", { interface: "eth1", onLinkPrefixLength: 24 });
+      network.setRoute("10.0.0.100", { interface: "eth1", onLinkPrefixLength: 24 });
       expect(await agent.validate({ name: "r", args: [], parameters }, signal)).toEqual([
         expect.stringMatching(/eth0 is not in the network of 10\.0\.0\.100/u),
       ]);

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { AddressKeeper } from "./address-keeper.js";
 import plugin from "./index.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
-import { FakeNetwork } from "./testing/fake-network.js";
+import { RecordingNetwork } from "./testing/recording-network.js";
 
 const signal = new AbortController().signal;
 const VIP: ResourceSpec = { name: "vip", args: ["10.0.0.100/24/eth0:0"], parameters: {} };
@@ -225,7 +225,7 @@ describe("a held address without a lease", () => {
 
 describe("a held address whose removal is first noticed by a renewal", () => {
   it("counts that removal too, and is given up after too many", async () => {
-    const network = new FakeNetwork();
+    const network = new RecordingNetwork();
     const [pulse, clock, log] = [new MemoryPulse(), new VirtualClock(), new RecordingLogger()];
     const config = { leaseMs: LEASE_MS, deadMs: DEAD_MS };
     const keeper = new AddressKeeper({ network, pulse, clock, log, config });

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
 import { AddressKeeper } from "./address-keeper.js";
 import { PlannedMoves } from "./planned-move.js";
-import { FakeGuard, FakeHandover, FakeNetwork } from "./testing/fake-network.js";
+import { FakeGuard, FakeHandover, RecordingNetwork } from "./testing/recording-network.js";
 
 const signal = new AbortController().signal;
 const VIP: ResourceSpec = { name: "vip", args: ["10.0.0.100/24/eth0"], parameters: {} };
@@ -16,7 +16,7 @@ const DEAD_MS = 1000;
 const settled = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
 
 describe("a guarded address", () => {
-  let network: FakeNetwork;
+  let network: RecordingNetwork;
   let guard: FakeGuard;
   let pulse: MemoryPulse;
   let clock: VirtualClock;
@@ -25,7 +25,7 @@ describe("a guarded address", () => {
   let agent: AddressAgent;
 
   beforeEach(async () => {
-    network = new FakeNetwork();
+    network = new RecordingNetwork();
     guard = new FakeGuard();
     network.guard = guard;
     pulse = new MemoryPulse();
@@ -187,7 +187,7 @@ describe("a guarded address", () => {
 
 describe("an address on a platform without a guard", () => {
   it("is held too, and the log warns that there is no guard", async () => {
-    const [network, log] = [new FakeNetwork(), new RecordingLogger()];
+    const [network, log] = [new RecordingNetwork(), new RecordingLogger()];
     const config = { guardMs: GUARD_MS, deadMs: DEAD_MS };
     const pulse = new MemoryPulse();
     const keeper = new AddressKeeper({ network, pulse, clock: new VirtualClock(), log, config });

@@ -3,7 +3,7 @@ import type { HeldAddress } from "@systole/sdk";
 import { expect, it } from "vitest";
 import { whyUnreachable } from "./address-placement.js";
 import { aheadOfOwnAddresses, judgeLink } from "./host-changes.js";
-import { fakeInterface, FakeNetwork } from "./testing/fake-network.js";
+import { fakeInterface, RecordingNetwork } from "./testing/recording-network.js";
 
 it.each([
   [{ up: false }, {}, "returned"],
@@ -35,7 +35,7 @@ it("finds the cluster's addresses before the machine's own in the same subnet of
 });
 
 it("an interface without IPv6 is an obstacle for addresses of IPv6 only", () => {
-  const network = new FakeNetwork();
+  const network = new RecordingNetwork();
   const small = fakeInterface("eth0", { mtu: 1279 });
   expect(whyUnreachable(small, 6, network)).toContain("MTU of 1279");
   expect(whyUnreachable(fakeInterface("eth0"), 6, network)).toBeUndefined();

@@ -7,7 +7,7 @@ import { AddressKeeper } from "./address-keeper.js";
 import type { AddressConfig } from "./address-timing.js";
 import { leaseFor } from "./lease.js";
 import { SummaryLog } from "./summary-log.js";
-import { FakeGuard, FakeNetwork, idleKeeper } from "./testing/fake-network.js";
+import { FakeGuard, RecordingNetwork, idleKeeper } from "./testing/recording-network.js";
 
 const KEEPALIVE_MS = 500;
 const CONFIG = { leaseMs: 1000, guardMs: 2300, deadMs: 3000 };
@@ -15,7 +15,7 @@ const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resol
 
 /** Holds addresses, and notes when the kernel would remove each. */
 async function holding(count: number, config: AddressConfig) {
-  const [network, pulse, clock] = [new FakeNetwork(), new MemoryPulse(), new VirtualClock()];
+  const [network, pulse, clock] = [new RecordingNetwork(), new MemoryPulse(), new VirtualClock()];
   const endsMs = new Map<string, number>();
   const calls = { renewals: 0 };
   const lease = ({ address, lifetimeMs = 0 }: AddressSpec): void =>
@@ -53,7 +53,11 @@ it.each(["start", "status", "stop"] as const)(
   "looks at the host no more often for the %s of many addresses than for that of one",
   async (action) => {
     async function looksFor(count: number): Promise<number> {
-      const [network, log, { signal }] = [new FakeNetwork(), new RecordingLogger(), new AbortController()];
+      const [network, log, { signal }] = [
+        new RecordingNetwork(),
+        new RecordingLogger(),
+        new AbortController(),
+      ];
       const agent = new AddressAgent(network, idleKeeper(network, log), log);
       const resources = Array.from({ length: count }, (_, at) => `10.0.0.${at + 1}/24/eth0`).map((name) => {
         return { name, args: [name], parameters: {} };

@@ -2,7 +2,7 @@
 import type { HeldAddress, Logger } from "@systole/sdk";
 import { beforeEach, expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
-import { FakeNetwork, idleKeeper } from "./testing/fake-network.js";
+import { RecordingNetwork, idleKeeper } from "./testing/recording-network.js";
 
 const { signal } = new AbortController();
 const VIP = { name: "vip", args: ["10.0.0.100/24/eth0"], parameters: {} };
@@ -12,10 +12,10 @@ const stopped = { ok: true, state: "stopped" };
 const silent = (): void => undefined;
 const log: Logger = { debug: silent, info: silent, warn: silent, error: silent, child: () => log };
 
-let network: FakeNetwork;
+let network: RecordingNetwork;
 let agent: AddressAgent;
 beforeEach(() => {
-  network = new FakeNetwork();
+  network = new RecordingNetwork();
   network.held = [OWN];
   agent = new AddressAgent(network, idleKeeper(network, log), log);
 });

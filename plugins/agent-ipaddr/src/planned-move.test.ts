@@ -6,7 +6,7 @@ import { AddressAgent } from "./address-agent.js";
 import { AddressKeeper } from "./address-keeper.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
 import { PlannedMoves } from "./planned-move.js";
-import { FakeGuard, FakeHandover, FakeNetwork } from "./testing/fake-network.js";
+import { FakeGuard, FakeHandover, RecordingNetwork } from "./testing/recording-network.js";
 
 const signal = new AbortController().signal;
 const ADDRESS = "10.0.0.100";
@@ -20,7 +20,7 @@ const running = { ok: true, state: "running" };
 const settled = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
 
 describe("an address in a planned move", () => {
-  let network: FakeNetwork;
+  let network: RecordingNetwork;
   let handover: FakeHandover;
   let guard: FakeGuard;
   let clock: VirtualClock;
@@ -29,7 +29,7 @@ describe("an address in a planned move", () => {
   let agent: AddressAgent;
 
   beforeEach(async () => {
-    network = new FakeNetwork();
+    network = new RecordingNetwork();
     handover = new FakeHandover(network);
     network.handover = handover;
     guard = new FakeGuard();

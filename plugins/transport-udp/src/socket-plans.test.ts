@@ -9,7 +9,7 @@ import {
   writerPlan,
   type InterfaceFacts,
 } from "./socket-plans.js";
-import { held, link } from "./testing/fake-network.js";
+import { held, link } from "./testing/loopback.js";
 
 const eth0 = { interface: "eth0", prefixLength: 24 };
 const facts: InterfaceFacts = {

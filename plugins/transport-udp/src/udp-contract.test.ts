@@ -3,10 +3,10 @@ import { RecordingLogger, transportCasesFor, type TransportSubject } from "@syst
 import { describe, expect, test } from "vitest";
 import type { Medium } from "./media-config.js";
 import { SharedParts, UdpTransport } from "./udp-transport.js";
-import { FakeNetwork, freePort } from "./testing/fake-network.js";
+import { loopback, freePort } from "./testing/loopback.js";
 
 function transportAt(own: string, medium: Medium): UdpTransport {
-  return new UdpTransport(medium, new SharedParts(FakeNetwork.loopback(own)), new RecordingLogger());
+  return new UdpTransport(medium, new SharedParts(loopback(own)), new RecordingLogger());
 }
 
 function subject(mediumTowards: (peer: string, port: number) => Medium): TransportSubject {

@@ -191,7 +191,7 @@ describe.skipIf(!isRoot && process.env["CI"] === undefined)("UDP media between t
       ] as const,
   )) {
     test(`${kind}, bound to its ${binding}, works again after its interface was down, lost its addresses, or was created again`, async () => {
-      if (binding === "address") a.boundUdp = () => undefined;
+      if (binding === "address") a.sockets.boundUdp = () => undefined;
       const here = onHost(a, build("2", "sy0"));
       const there = onHost(b, build("1", "sy0"));
       const [atA, atB] = [recorder(), recorder()];

@@ -3,12 +3,12 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { fstatSync, openSync } from "node:fs";
 import { SystoleError, type FrameReceiver, type Plugin, type Transport } from "@systole/sdk";
-import { RecordingLogger } from "@systole/sdk/testkit";
+import { type MemoryNetwork, RecordingLogger } from "@systole/sdk/testkit";
 import { expect, test, vi } from "vitest";
 import type { Medium } from "./media-config.js";
 import plugin from "./index.js";
 import { SharedParts, UdpTransport } from "./udp-transport.js";
-import { FakeNetwork, freePort, held, link } from "./testing/fake-network.js";
+import { loopback, freePort, held, link } from "./testing/loopback.js";
 
 const never = new AbortController().signal;
 const ucast = (port: number, address = "127.0.0.1"): Medium => ({
@@ -32,7 +32,7 @@ function recorder(): FrameReceiver & { readonly frames: string[]; readonly failu
 
 /** A medium on the loopback interface that receives its own frames. */
 function loopbackMedium(
-  network: FakeNetwork,
+  network: MemoryNetwork,
   medium: Medium,
   shared = new SharedParts(network, { firstMs: 10_000, lastMs: 10_000 }),
 ): { transport: UdpTransport; heard: ReturnType<typeof recorder>; log: RecordingLogger } {
@@ -60,12 +60,13 @@ function resources(kind: RegExp): number {
 const openSockets = (): number => resources(/^UDP/);
 
 test("a medium starts without its interface, reports this, and works once the interface exists", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
-  network.linksNow = [];
+  const network = loopback("127.0.0.1");
+  network.interfaces = [];
   const medium = loopbackMedium(network, ucast(await freePort()));
   await medium.transport.start(never);
   expect(medium.heard.failures[0]?.message).toContain("interface lo does not exist");
-  network.setLink(link("lo"));
+  network.interfaces = [link("lo")];
+  network.setLink("lo", { up: true });
   await vi.waitFor(() => expect(medium.log.entries.at(-1)?.event).toBe("medium.ready"));
   await hears(medium, "at last");
   await medium.transport.stop();
@@ -74,16 +75,16 @@ test("a medium starts without its interface, reports this, and works once the in
 test("starting on a port that is in use fails and leaves no socket open", async () => {
   const other = createSocket("udp4").bind(0, "127.0.0.1");
   await once(other, "listening");
-  const { transport } = loopbackMedium(FakeNetwork.loopback("127.0.0.1"), ucast(other.address().port));
+  const { transport } = loopbackMedium(loopback("127.0.0.1"), ucast(other.address().port));
   await expect(transport.start(never)).rejects.toMatchObject({ code: "TRANSPORT_START_FAILED" });
   other.close();
   await vi.waitFor(() => expect(openSockets()).toBe(0));
 });
 
 test("starting with a file descriptor that is no UDP socket fails and closes the descriptor", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
+  const network = loopback("127.0.0.1");
   const given: number[] = [];
-  network.boundUdp = () => {
+  network.sockets.boundUdp = () => {
     const fd = openSync("/dev/null", "r");
     given.push(fd);
     return fd;
@@ -95,20 +96,21 @@ test("starting with a file descriptor that is no UDP socket fails and closes the
 });
 
 test("a medium starts without an address, reports this once, fails to send, and works once the address exists", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
-  network.heldNow = [];
+  const network = loopback("127.0.0.1");
+  network.held = [];
   const medium = loopbackMedium(network, ucast(await freePort()));
   await medium.transport.start(never);
+  const look = vi.spyOn(network.addresses, "list");
   for (let count = 0; count < 3; count += 1) {
-    network.setLink(link("lo"));
+    network.setLink("lo", { up: true });
     const refusal = await medium.transport.send(Buffer.from("x")).catch((error: unknown) => error);
     expect(refusal).toMatchObject({ code: "TRANSPORT_SEND_FAILED", retryable: true });
     expect(String(refusal)).toContain("no IPv4 address");
   }
-  await vi.waitFor(() => expect(network.looks).toBeGreaterThan(1));
+  await vi.waitFor(() => expect(look).toHaveBeenCalled());
   expect(medium.heard.failures).toHaveLength(1);
   expect(medium.heard.failures[0]).toMatchObject({ retryable: true });
-  network.hold(held("127.0.0.1"));
+  await network.addresses.add(held("127.0.0.1"));
   await vi.waitFor(() => expect(medium.log.entries.at(-1)?.event).toBe("medium.ready"));
   await hears(medium, "at last");
   expect(medium.log.entries.map(({ event }) => event)).toEqual(["medium.waiting", "medium.ready"]);
@@ -116,55 +118,55 @@ test("a medium starts without an address, reports this once, fails to send, and 
 });
 
 test("a medium that waits for an address can be stopped", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
-  network.heldNow = [];
+  const network = loopback("127.0.0.1");
+  network.held = [];
   const { transport } = loopbackMedium(network, ucast(694));
   const timers = resources(/Timeout/);
   await transport.start(never);
   expect(resources(/Timeout/)).toBe(timers + 1);
   await transport.stop();
   expect(resources(/Timeout/)).toBe(timers);
-  expect(network.watchers.size).toBe(0);
+  expect(network.watchers).toBe(0);
 });
 
 test("a medium finds a new address although the kernel has not reported it", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
-  network.heldNow = [];
+  const network = loopback("127.0.0.1");
+  network.held = [];
   const shared = new SharedParts(network, { firstMs: 5, lastMs: 20 });
   const medium = loopbackMedium(network, ucast(await freePort()), shared);
   await medium.transport.start(never);
-  network.heldNow = [held("127.0.0.1")];
+  network.held = [held("127.0.0.1")];
   await vi.waitFor(() => expect(medium.log.entries.at(-1)?.event).toBe("medium.ready"));
   await hears(medium, "without a word");
   await medium.transport.stop();
 });
 
 test("the sockets are bound again when the interface's address changes", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
+  const network = loopback("127.0.0.1");
   const medium = loopbackMedium(network, ucast(await freePort(), "127.0.0.2"));
   await medium.transport.start(never);
-  network.heldNow = [held("127.0.0.2")];
-  network.tell({ kind: "address", change: "added", held: held("127.0.0.2") });
+  network.held = [held("127.0.0.2")];
+  network.notify({ kind: "address", change: "added", held: held("127.0.0.2") });
   await hears(medium, "from the new address");
   expect(medium.heard.failures).toEqual([]);
   await medium.transport.stop();
 });
 
 test("changes of other interfaces are ignored", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
+  const network = loopback("127.0.0.1");
   const { transport } = loopbackMedium(network, ucast(await freePort()));
   await transport.start(never);
   expect(openSockets()).toBeGreaterThan(0);
-  const looks = network.looks;
-  network.tell({ kind: "link", interface: link("eth9") });
-  network.tell({ kind: "address", change: "added", held: held("10.0.0.1", { interface: "eth9" }) });
+  const look = vi.spyOn(network.addresses, "list");
+  network.notify({ kind: "link", interface: link("eth9") });
+  network.notify({ kind: "address", change: "added", held: held("10.0.0.1", { interface: "eth9" }) });
   await new Promise((resolve) => setImmediate(resolve));
-  expect(network.looks).toBe(looks);
+  expect(look).not.toHaveBeenCalled();
   await transport.stop();
 });
 
 test("of two media on one interface and port, the first receives each frame, and the second does after the first has stopped", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
+  const network = loopback("127.0.0.1");
   const shared = new SharedParts(network);
   const port = await freePort();
   const [first, second] = [ucast(port), ucast(port, "127.0.0.9")].map((one) =>
@@ -183,12 +185,12 @@ test("of two media on one interface and port, the first receives each frame, and
   await vi.waitFor(() => expect(second.heard.frames).toEqual(["three"]));
   peer.close();
   await second.transport.stop();
-  expect(network.watchers.size).toBe(0);
+  expect(network.watchers).toBe(0);
 });
 
 test("frames from unknown addresses are delivered, because signatures decide which are accepted", async () => {
   const port = await freePort();
-  const { transport, heard } = loopbackMedium(FakeNetwork.loopback("127.0.0.1"), ucast(port, "127.0.0.9"));
+  const { transport, heard } = loopbackMedium(loopback("127.0.0.1"), ucast(port, "127.0.0.9"));
   await transport.start(never);
   const stranger = createSocket("udp4");
   stranger.send("hello", port, "127.0.0.1");
@@ -198,18 +200,18 @@ test("frames from unknown addresses are delivered, because signatures decide whi
 });
 
 test("aborting the signal ends a start that is stuck reading the interface", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
+  const network = loopback("127.0.0.1");
   network.links.list = () => new Promise(() => undefined);
   const { transport } = loopbackMedium(network, ucast(await freePort()));
   const stopper = new AbortController();
   const starting = transport.start(stopper.signal);
   stopper.abort();
   await expect(starting).rejects.toMatchObject({ code: "TRANSPORT_START_FAILED" });
-  expect(network.watchers.size).toBe(0);
+  expect(network.watchers).toBe(0);
 });
 
 test("no socket is left open after many starts and stops during sends", async () => {
-  const network = FakeNetwork.loopback("127.0.0.1");
+  const network = loopback("127.0.0.1");
   const port = await freePort();
   const outcomes: unknown[] = [];
   for (let count = 0; count < 20; count += 1) {

@@ -22,7 +22,7 @@ export * from "./store-contract.js";
 export * from "./test-host.js";
 export { service, type Service as TestService } from "../functions/plugin-hosting.js";
 export * from "./transport-contract.js";
-export * from "./virtual-clock.js";
+export * from "@systole/core/virtual-clock";
 
 export type {
   CommandSubject,

@@ -30,7 +30,9 @@ export class MemoryNetwork implements Network {
   readonly echoes = new MemoryEchoes();
   /** All announcements, in order. */
   readonly announced: Announcement[] = [];
-  readonly #interfaces = new Map<string, NetworkInterface>();
+  /** A test may replace the interfaces and the addresses. Watchers hear of that only through `notify`. */
+  interfaces: readonly NetworkInterface[];
+  held: readonly HeldAddress[] = [];
   readonly #routes = new Map<string, Route>();
   readonly #watchers = new Set<(event: LinkEvent) => void>();
   readonly #claimWatchers = new Set<{
@@ -38,28 +40,26 @@ export class MemoryNetwork implements Network {
     readonly listener: (claim: AddressClaim) => void;
   }>();
   readonly #failures: SystoleError[] = [];
-  #held: readonly HeldAddress[] = [];
 
   /** Creates interfaces with these names, all up and with a carrier. */
   constructor(...interfaces: readonly string[]) {
-    for (const [index, name] of interfaces.entries())
-      this.#interfaces.set(name, {
-        name,
-        index: index + 1,
-        up: true,
-        running: true,
-        loopback: name === "lo",
-        ...(name === "lo" ? {} : { mac: `02:00:00:00:00:${(index + 1).toString(16).padStart(2, "0")}` }),
-      });
+    this.interfaces = interfaces.map((name, index) => ({
+      name,
+      index: index + 1,
+      up: true,
+      running: true,
+      loopback: name === "lo",
+      ...(name === "lo" ? {} : { mac: `02:00:00:00:00:${(index + 1).toString(16).padStart(2, "0")}` }),
+    }));
     this.addresses = {
-      list: async () => this.#held,
+      list: async () => this.held,
       add: async (spec) => this.#add(spec),
       remove: async (spec) => this.#remove(spec),
       announce: async (spec, options) => this.#announce(spec, options),
       watchClaims: ({ address }, listener) => this.#watchClaims(address, listener),
     };
     this.links = {
-      list: async () => [...this.#interfaces.values()],
+      list: async () => this.interfaces,
       routeTo: async (address) => this.#routes.get(address),
       watch: (listener) => this.#watch(listener),
     };
@@ -77,8 +77,13 @@ export class MemoryNetwork implements Network {
   /** Changes an interface, as `ip link set` (`up`) or its cable (`running`) does. */
   setLink(name: string, change: Partial<Pick<NetworkInterface, "up" | "running">>): void {
     const changed = { ...this.#interface(name), ...change };
-    this.#interfaces.set(name, changed);
-    this.#notify({ kind: "link", interface: changed });
+    this.interfaces = this.interfaces.map((one) => (one.name === name ? changed : one));
+    this.notify({ kind: "link", interface: changed });
+  }
+
+  /** Reports an event to the watchers, and changes nothing. */
+  notify(event: LinkEvent): void {
+    for (const watcher of this.#watchers) watcher(event);
   }
 
   /** Sets the result of `routeTo` for an address. Undefined: there is no route, which is the default for every address. */
@@ -89,7 +94,7 @@ export class MemoryNetwork implements Network {
 
   /** Removes an address, as another program could do. */
   steal(address: string): void {
-    for (const held of this.#held.filter((candidate) => candidate.address === address)) this.#drop(held);
+    for (const held of this.held.filter((candidate) => candidate.address === address)) this.#drop(held);
   }
 
   /** Another host in the network segment claims an address. */
@@ -110,13 +115,13 @@ export class MemoryNetwork implements Network {
       return "present";
     }
     const held: HeldAddress = { ...spec, family: spec.address.includes(":") ? 6 : 4, owner: "systole" };
-    this.#held = [...this.#held, held];
-    this.#notify({ kind: "address", change: "added", held });
+    this.held = [...this.held, held];
+    this.notify({ kind: "address", change: "added", held });
     return "added";
   }
 
   #renew(before: HeldAddress, lifetimeMs: number): void {
-    this.#held = this.#held.map((held) => (held === before ? { ...held, lifetimeMs } : held));
+    this.held = this.held.map((held) => (held === before ? { ...held, lifetimeMs } : held));
   }
 
   #remove(spec: Pick<AddressSpec, "address" | "prefixLength" | "interface">): "removed" | "absent" {
@@ -141,13 +146,13 @@ export class MemoryNetwork implements Network {
   }
 
   #interface(name: string): NetworkInterface {
-    const found = this.#interfaces.get(name);
+    const found = this.interfaces.find((one) => one.name === name);
     if (found === undefined) throw new SystoleError("INTERFACE_NOT_FOUND", `There is no interface ${name}.`);
     return found;
   }
 
   #find(spec: Pick<AddressSpec, "address" | "prefixLength" | "interface">): HeldAddress | undefined {
-    return this.#held.find(
+    return this.held.find(
       (held) =>
         held.address === spec.address &&
         held.prefixLength === spec.prefixLength &&
@@ -156,8 +161,8 @@ export class MemoryNetwork implements Network {
   }
 
   #drop(held: HeldAddress): void {
-    this.#held = this.#held.filter((candidate) => candidate !== held);
-    this.#notify({ kind: "address", change: "removed", held });
+    this.held = this.held.filter((candidate) => candidate !== held);
+    this.notify({ kind: "address", change: "removed", held });
   }
 
   #watch(listener: (event: LinkEvent) => void): () => void {
@@ -170,10 +175,6 @@ export class MemoryNetwork implements Network {
     this.#claimWatchers.add(watcher);
     return () => void this.#claimWatchers.delete(watcher);
   }
-
-  #notify(event: LinkEvent): void {
-    for (const watcher of this.#watchers) watcher(event);
-  }
 }
 
 /** ICMP echo in memory. Replies arrive in a microtask. A request to a host that does not answer is lost, as on a real network. */
@@ -182,6 +183,9 @@ export class MemoryEchoes {
   readonly answering = new Set<string>();
   /** False: the process has no permission to open ICMP sockets. */
   permitted = true;
+  /** Gets the correct reply to each request, and returns the replies that arrive. If it throws, the request is refused. */
+  answer: (correct: EchoReply) => readonly EchoReply[] = (correct) =>
+    this.answering.has(correct.from) ? [correct] : [];
   readonly #open = new Set<object>();
 
   /** Number of open sockets. Should be 0 when everything is stopped. */
@@ -196,10 +200,14 @@ export class MemoryEchoes {
     const socket: EchoSocket = {
       send: async (address, sequence, data) => {
         if (!this.#open.has(socket)) throw new SystoleError("TRANSPORT_SEND_FAILED", "The socket is closed.");
-        if (!this.answering.has(address)) return;
-        const reply = { from: address, sequence: sequence % 65_536, data: data.slice() };
+        const replies = this.answer({
+          from: address,
+          sequence: sequence % 65_536,
+          data: Uint8Array.from(data),
+        });
         queueMicrotask(() => {
-          if (this.#open.has(socket)) for (const listener of listeners) listener(reply);
+          if (this.#open.has(socket))
+            for (const reply of replies) for (const listener of listeners) listener(reply);
         });
       },
       onReply: (listener) => void listeners.push(listener),

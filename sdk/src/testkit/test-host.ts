@@ -42,7 +42,7 @@ import {
   RecordingLogger,
 } from "./memory-services.js";
 import { MemoryNetwork } from "./memory-network.js";
-import { VirtualClock } from "./virtual-clock.js";
+import { VirtualClock } from "@systole/core/virtual-clock";
 
 export interface TestHostOptions {
   /** The plugin's configuration, which its schema checks. */

@@ -8,6 +8,7 @@ import type {
   MembershipTimings,
   Message,
 } from "@systole/core/ports";
+import { Random, Timeline } from "@systole/sim";
 
 interface MembersInit {
   readonly membership: Membership;
@@ -43,19 +44,11 @@ interface Node {
   busyUntilMs?: number;
 }
 
-interface Happening extends Moment {
-  readonly node: Node;
-  /** The generation of the node that this event belongs to. */
-  readonly generation: number;
-  /** Undefined for a timer. */
-  readonly input?: MembershipInput;
-}
-
 const LINK = "eth0";
 const BUFFERED = 200;
 const EPOCH_MS = 1_700_000_000_000;
-/** At the same time, frames are delivered before timers run. */
-const TIMERS_LAST = 1e12;
+/** A node that has stood still reads the frames that wait before its timer runs. */
+const TIMER_LATER_MS = 1e-6;
 
 export class SimulatedMembers {
   nowMs = 1000;
@@ -74,13 +67,12 @@ export class SimulatedMembers {
   remembers = true;
   private frames = 0;
   private bytes = 0;
-  private order = 0;
-  private chance: number;
+  private readonly numbers: Random;
   private readonly nodes = new Map<string, Node>();
-  private readonly timeline = new Timeline<Happening>();
+  private readonly timeline = new Timeline();
 
   constructor(private readonly init: MembersInit) {
-    this.chance = init.seed >>> 0;
+    this.numbers = new Random(init.seed);
     for (let number = 1; number <= init.nodes; number += 1) {
       const name = `node${String(number).padStart(4, "0")}`;
       this.nodes.set(name, { name, machine: undefined, generation: 0, stillUntilMs: 0, wakesAtMs: Infinity });
@@ -141,11 +133,9 @@ export class SimulatedMembers {
 
   run(forMs: number): void {
     const untilMs = this.nowMs + forMs;
-    for (let next = this.timeline.next(); next !== undefined && next.atMs <= untilMs;) {
-      this.timeline.take();
-      this.nowMs = Math.max(this.nowMs, next.atMs);
-      this.happen(next);
-      next = this.timeline.next();
+    while (this.timeline.nextAtMs() <= untilMs) {
+      this.nowMs = Math.max(this.nowMs, this.timeline.nextAtMs());
+      this.timeline.take(this.nowMs)?.();
     }
     this.nowMs = untilMs;
   }
@@ -160,16 +150,19 @@ export class SimulatedMembers {
 
   /** A random number in [0, 1). Protocols have their own generators, so that their choices do not depend on the network's. */
   random(): number {
-    this.chance = (Math.imul(this.chance, 1_664_525) + 1_013_904_223) >>> 0;
-    return this.chance / 4_294_967_296;
+    return this.numbers.next();
   }
 
-  private happen({ node, generation, input, order }: Happening): void {
-    if (node.machine === undefined || generation !== node.generation) return;
-    if (this.nowMs < node.stillUntilMs) {
-      const happening = { atMs: node.stillUntilMs, order, node, generation, ...(input && { input }) };
-      return this.timeline.add(happening);
-    }
+  /** `input`: undefined for a timer. It is lost if the node ends before. */
+  private schedule(atMs: number, node: Node, input?: MembershipInput): void {
+    const { generation } = node;
+    this.timeline.at(atMs, () => void (generation === node.generation && this.happen(node, input)));
+  }
+
+  private happen(node: Node, input: MembershipInput | undefined): void {
+    if (node.machine === undefined) return;
+    if (this.nowMs < node.stillUntilMs)
+      return this.schedule(node.stillUntilMs + (input === undefined ? TIMER_LATER_MS : 0), node, input);
     if (input !== undefined) return this.enter(node, input);
     node.wakesAtMs = Infinity;
     this.enter(node, { kind: "tick" });
@@ -204,16 +197,14 @@ export class SimulatedMembers {
       if (waitMs > BUFFERED * this.workMs) continue;
       node.busyUntilMs = this.nowMs + waitMs + this.workMs;
       const atMs = node.busyUntilMs + least + (most - least) * this.random();
-      this.order += 1;
-      this.timeline.add({ atMs, order: this.order, node, generation: node.generation, input });
+      this.schedule(atMs, node, input);
     }
   }
 
   private later(afterMs: number, node: Node): void {
     const atMs = this.nowMs + afterMs;
     node.wakesAtMs = atMs;
-    this.order += 1;
-    this.timeline.add({ atMs, order: this.order + TIMERS_LAST, node, generation: node.generation });
+    this.schedule(atMs, node);
   }
 
   private node(name: string): Node {
@@ -221,53 +212,4 @@ export class SimulatedMembers {
     if (node === undefined) throw new Error(`there is no ${name}`);
     return node;
   }
-}
-
-interface Moment {
-  readonly atMs: number;
-  readonly order: number;
-}
-
-/** Future events in order of time. A heap, because a thousand nodes have very many. */
-class Timeline<Item extends Moment> {
-  private readonly heap: Item[] = [];
-
-  next(): Item | undefined {
-    return this.heap[0];
-  }
-
-  add(item: Item): void {
-    const { heap } = this;
-    let at = heap.length;
-    while (at > 0) {
-      const above = (at - 1) >> 1;
-      const parent = heap[above];
-      if (parent === undefined || isBefore(parent, item)) break;
-      heap[at] = parent;
-      at = above;
-    }
-    heap[at] = item;
-  }
-
-  take(): Item | undefined {
-    const { heap } = this;
-    const first = heap[0];
-    const last = heap.pop();
-    if (first === undefined || last === undefined || heap.length === 0) return first;
-    let at = 0;
-    for (;;) {
-      const [left, right] = [heap[2 * at + 1], heap[2 * at + 2]];
-      const isRight = left !== undefined && right !== undefined && isBefore(right, left);
-      const lower = isRight ? right : left;
-      if (lower === undefined || isBefore(last, lower)) break;
-      heap[at] = lower;
-      at = 2 * at + (isRight ? 2 : 1);
-    }
-    heap[at] = last;
-    return first;
-  }
-}
-
-function isBefore(one: Moment, other: Moment): boolean {
-  return one.atMs < other.atMs || (one.atMs === other.atMs && one.order < other.order);
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { JumpingClock } from "../../testing/test-fixtures.js";
+import { VirtualClock } from "../../host/virtual-clock.js";
+import { untilSettled } from "../../testing/test-fixtures.js";
 import { Switch } from "../../testing/fencing-fixture.js";
 import { ConfirmationDesk, fenceDesk } from "./node-fencing.js";
 import { FenceHistory } from "./fence-history.js";
@@ -15,7 +16,7 @@ const RULES = {
 
 /** Information about fencing on a node whose only peer is `two`. Its first level is the device rack, the second one left and right. */
 function open(spoilt: Readonly<Record<string, ConstructorParameters<typeof Switch>[0]>> = {}) {
-  const clock = new JumpingClock();
+  const clock = new VirtualClock();
   const devices = ["rack", "left", "right"].map((name) => ({ name, device: new Switch(spoilt[name]) }));
   const levels = [["rack"], ["left", "right"]];
   const desk = fenceDesk({
@@ -74,7 +75,8 @@ describe("information about fencing", () => {
     const { clock, desk } = open({ rack: { list } });
     await Promise.all([desk.devices(), desk.devices()]);
     expect(asked).toBe(1);
-    await clock.until(
+    await untilSettled(
+      clock,
       new Promise<void>((resolve) => void clock.wakeAt(FENCING_LIMITS.listSharedMs, resolve)),
     );
     await desk.devices();

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { EngineEvent, FenceDevice, FenceResult } from "../../ports/index.js";
-import { JumpingClock } from "../../testing/test-fixtures.js";
+import { VirtualClock } from "../../host/virtual-clock.js";
+import { untilSettled } from "../../testing/test-fixtures.js";
 import { SelfFencing } from "./fencing.js";
 
 const settled = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
@@ -25,7 +26,7 @@ function stage(answer: (node: string) => Promise<FenceResult>, heard: () => void
       ...own,
     },
   });
-  const clock = new JumpingClock();
+  const clock = new VirtualClock();
   const end = new SelfFencing({
     self: "one",
     clock,
@@ -80,7 +81,7 @@ describe("a node that asks to be fenced", () => {
       () => told(),
     );
     end.hear(ASKED);
-    await clock.until(new Promise<void>((resolve) => (told = resolve)));
+    await untilSettled(clock, new Promise<void>((resolve) => (told = resolve)));
     expect(events[0]?.fields["reason"]).toMatch(/longer than 60000 ms/u);
   });
 });

@@ -3,7 +3,7 @@ import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import { NodeClock } from "@systole/core/node";
-import type { Clock } from "@systole/core/ports";
+import { VirtualClock } from "@systole/sdk/testkit";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { recordingLogger } from "../../testkit/recording-logger.js";
@@ -117,31 +117,9 @@ describe("programs of ha.cf", () => {
   });
 });
 
-/** A clock that the test sets. */
-class HandClock implements Clock {
-  private ms = 0;
-  private wakes: { atMs: number; wake: () => void }[] = [];
-  nowMs = () => this.ms;
-  wallMs = () => this.ms;
-  wakeAt(atMs: number, wake: () => void): () => void {
-    const entry = { atMs, wake };
-    this.wakes.push(entry);
-    return () => (this.wakes = this.wakes.filter((other) => other !== entry));
-  }
-  /** Advances the clock to the next timer and runs it. Returns false if no timer is set. */
-  jump(): boolean {
-    const [next] = this.wakes.toSorted((one, other) => one.atMs - other.atMs);
-    if (next === undefined) return false;
-    this.ms = Math.max(this.ms, next.atMs);
-    this.wakes = this.wakes.filter((other) => other !== next);
-    next.wake();
-    return true;
-  }
-}
-
 describe("programs that end at once", () => {
   it("are started eleven times, a second apart, and then reported as an error", async () => {
-    const clock = new HandClock();
+    const clock = new VirtualClock();
     const startedAtMs: number[] = [];
     const startProcess: typeof startClient = async () => {
       startedAtMs.push(clock.nowMs());
@@ -150,7 +128,7 @@ describe("programs that end at once", () => {
     supervise({ clients: [program("/bin/true")], clock, startProcess }).start();
     const settled = () => new Promise((resolve) => void setImmediate(resolve));
     await settled();
-    while (clock.jump()) await settled();
+    while (clock.fireNext()) await settled();
     expect(startedAtMs).toEqual(Array.from({ length: 11 }, (_, index) => index * 1000));
     expect(names().at(-1)).toBe("client.respawning-too-fast");
   });

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import type { HeldAddress, IpFamily, NetworkInterface, UdpSocketOptions } from "@systole/sdk";
 import koffi from "koffi";
-import { FakeNetwork } from "./fake-network.js";
+import { MemoryNetwork } from "@systole/sdk/testkit";
 
 const libc = koffi.load("libc.so.6");
 const setns = libc.func("int setns(int fd, int kind)");
@@ -23,7 +23,7 @@ function ip(...args: readonly string[]): string {
 }
 
 /** A network namespace as a `Network`. Interfaces are read from the kernel each time. */
-export class Host extends FakeNetwork {
+export class Host extends MemoryNetwork {
   readonly name: string;
 
   constructor(label: string) {
@@ -37,7 +37,7 @@ export class Host extends FakeNetwork {
   }
 
   bindToDevices(): void {
-    this.boundUdp = (options) => this.within(() => openBound(options));
+    this.sockets.boundUdp = (options) => this.within(() => openBound(options));
   }
 
   ip(...args: readonly string[]): string {
@@ -62,11 +62,11 @@ export class Host extends FakeNetwork {
   /** Reports the present state of the interface to the watchers, as the kernel would. */
   tellLink(name: string): void {
     const changed = this.#links().find((one) => one.name === name);
-    if (changed !== undefined) this.tell({ kind: "link", interface: changed });
+    if (changed !== undefined) this.notify({ kind: "link", interface: changed });
   }
 
   tellAddress(change: "added" | "removed", held: HeldAddress): void {
-    this.tell({ kind: "address", change, held });
+    this.notify({ kind: "address", change, held });
   }
 
   /** Runs the synchronous function `body` in this namespace. Sockets and files that it opens stay there. */

@@ -1,7 +1,7 @@
 // One random life of a replicated resource. At first everything goes wrong, and placement orders anything of any node at any time. Then all is mended,
 // and placement follows the scores. No acknowledged write may be lost, and in the end all copies must follow one primary without an operator.
 import { type ModelNode, ModelCluster, REPEAT_MS, SPEC } from "./model-cluster.js";
-import { Timeline } from "./timeline.js";
+import { SeededClock } from "./seeded-clock.js";
 
 export const NAMES = ["alpha", "bravo", "charlie", "delta", "echo"];
 const FAULTS_MS = 60_000;
@@ -26,7 +26,7 @@ export interface Life {
 }
 
 export async function live(seed: number): Promise<Life> {
-  const time = new Timeline(seed);
+  const time = new SeededClock(seed);
   const shape: { nodes: number; consensus: string; hasFencing?: boolean } =
     SHAPES[seed % SHAPES.length] ?? SHAPES[0];
   const cluster = new ModelCluster(
@@ -55,7 +55,7 @@ export async function live(seed: number): Promise<Life> {
   };
 }
 
-function inject(cluster: ModelCluster, time: Timeline, isDisputed: boolean): void {
+function inject(cluster: ModelCluster, time: SeededClock, isDisputed: boolean): void {
   const { nodes, cuts } = cluster;
   const leader = nodes.find(({ server }) => server.isPrimary && server.state === "running");
   const node = (time.chance(0.3) ? leader : undefined) ?? time.pick(nodes);
@@ -106,7 +106,7 @@ export function order(
 }
 
 /** Mends everything, and promotes by the scores as placement does. */
-async function recovers(cluster: ModelCluster, time: Timeline): Promise<boolean> {
+async function recovers(cluster: ModelCluster, time: SeededClock): Promise<boolean> {
   const { nodes, cuts } = cluster;
   [cluster.slowestMs, cluster.failures] = [20, 0];
   for (const links of [cuts.daemons, cuts.servers]) links.clear();

@@ -11,7 +11,7 @@ import type {
 import type { ClusterModel } from "../../cluster-model.js";
 import { Replicas } from "../replicas.js";
 import { ModelServer, refuse, type Surroundings } from "./model-server.js";
-import type { Timeline } from "./timeline.js";
+import type { SeededClock } from "./seeded-clock.js";
 
 export const SPEC: ResourceSpec = { name: "db", args: [], parameters: {} };
 export const REPEAT_MS = 500;
@@ -63,7 +63,7 @@ export class ModelCluster {
   private readonly arrivals = new Map<string, number>();
 
   constructor(
-    readonly time: Timeline,
+    readonly time: SeededClock,
     names: readonly string[],
     private readonly hasConsensus: boolean,
     readonly hasFencing: boolean,

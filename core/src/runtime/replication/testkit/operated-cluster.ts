@@ -2,7 +2,7 @@
 import type { ReplicationView } from "../../../ports/index.js";
 import { NAMES, order, restart } from "./life.js";
 import { ModelCluster, type ModelNode, REPEAT_MS, SPEC } from "./model-cluster.js";
-import { Timeline } from "./timeline.js";
+import { SeededClock } from "./seeded-clock.js";
 
 export const SHAPES = {
   "three nodes": [3, true, false],
@@ -20,7 +20,7 @@ export class OperatedCluster extends ModelCluster {
 
   /** The primary is on bravo. */
   static async open(shape: Shape, seed = 0): Promise<OperatedCluster> {
-    const [[size, hasConsensus, hasFencing], time] = [SHAPES[shape], new Timeline(seed)];
+    const [[size, hasConsensus, hasFencing], time] = [SHAPES[shape], new SeededClock(seed)];
     const cluster = new OperatedCluster(time, NAMES.slice(0, size), hasConsensus, hasFencing);
     time.every(REPEAT_MS, () => cluster.place());
     for (const node of cluster.nodes) restart(cluster, node);

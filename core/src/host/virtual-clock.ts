@@ -1,5 +1,5 @@
 // A clock that a test advances, so that code with timers can be tested exactly and without waiting.
-import type { Clock } from "@systole/core/ports";
+import type { Clock } from "../ports/index.js";
 
 interface Timer {
   readonly atMs: number;
@@ -68,6 +68,13 @@ export class VirtualClock implements Clock {
       await settled();
     }
     this.#nowMs = untilMs;
+  }
+
+  /** Advances to the next timer and fires only that one. False: none is due until `untilMs`, and the time stays. */
+  fireNext(untilMs = Infinity): boolean {
+    const timer = this.#next(untilMs);
+    if (timer !== undefined) this.#fire(timer);
+    return timer !== undefined;
   }
 
   #fire(timer: Timer): void {

@@ -1,40 +1,26 @@
 // A virtual clock for asynchronous code, and the random numbers of one life.
 import { SeededRandom } from "../../../engine/index.js";
-import { type Clock, pause } from "../../../ports/index.js";
+import { VirtualClock } from "../../../host/virtual-clock.js";
+import { pause } from "../../../ports/index.js";
 
 const settled = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
 const NEVER = new AbortController().signal;
 
-export class Timeline implements Clock {
-  private atMs = 0;
-  /** The next one last. */
-  private readonly timers: { readonly atMs: number; readonly wake: () => void }[] = [];
+export class SeededClock extends VirtualClock {
   private readonly numbers: SeededRandom;
 
   constructor(seed: number) {
+    super({ epochMs: 0 });
     this.numbers = new SeededRandom(Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b));
   }
 
-  nowMs(): number {
-    return this.atMs;
-  }
-
-  wallMs(): number {
-    return Math.round(this.atMs);
-  }
-
-  wakeAt(atMs: number, wake: () => void): () => void {
-    const timer = { atMs, wake };
-    this.timers.splice(this.timers.findLastIndex((one) => one.atMs > atMs) + 1, 0, timer);
-    return () => {
-      const index = this.timers.indexOf(timer);
-      if (index >= 0) this.timers.splice(index, 1);
-    };
+  override wallMs(): number {
+    return Math.round(super.wallMs());
   }
 
   after(delayMs: number, wake: () => void): void {
-    this.wakeAt(this.atMs + delayMs, wake);
+    this.wakeAt(this.nowMs() + delayMs, wake);
   }
 
   every(pauseMs: number, work: () => void): void {
@@ -51,13 +37,12 @@ export class Timeline implements Clock {
 
   /** Resolves to true as soon as the condition holds, or to false after `forMs`. */
   async run(forMs: number, isDone: () => boolean = () => false): Promise<boolean> {
-    for (const untilMs = this.atMs + forMs; ;) {
+    for (const untilMs = this.nowMs() + forMs; ;) {
       await settled();
       if (isDone()) return true;
-      const next = (this.timers.at(-1)?.atMs ?? Infinity) > untilMs ? undefined : this.timers.pop();
-      this.atMs = Math.max(this.atMs, next?.atMs ?? untilMs);
-      if (next === undefined) return false;
-      next.wake();
+      if (this.fireNext(untilMs)) continue;
+      this.advance(untilMs - this.nowMs());
+      return false;
     }
   }
 

@@ -1,4 +1,4 @@
-// A simulated host for tests: the Network port and the address guard without a kernel.
+// For tests: a network in memory that records the calls of the agent, an address guard, and the rules of planned moves.
 import {
   type AddressGuard,
   type AddressGuardView,
@@ -7,92 +7,52 @@ import {
   type FormerOwner,
   type GuardedAddress,
   type HandoverState,
-  type HeldAddress,
   type Logger,
   type Network,
   type NetworkInterface,
-  type Route,
   SystoleError,
 } from "@systole/sdk";
-import { MemoryPulse, VirtualClock } from "@systole/sdk/testkit";
+import { MemoryNetwork, MemoryPulse, VirtualClock } from "@systole/sdk/testkit";
 import { AddressKeeper } from "../address-keeper.js";
 
 export function fakeInterface(name: string, change: Partial<NetworkInterface> = {}): NetworkInterface {
   return { name, index: 2, up: true, running: true, loopback: name === "lo", ...change };
 }
 
-export class FakeNetwork implements Network {
-  interfaces: NetworkInterface[] = [fakeInterface("lo"), fakeInterface("eth0"), fakeInterface("eth1")];
-  held: HeldAddress[] = [];
+type Operation = "add" | "remove" | "announce";
+
+export class RecordingNetwork extends MemoryNetwork {
   guard?: AddressGuard;
   handover?: AddressHandover;
-  readonly routes = new Map<string, Route>();
   /** The operations that were called, in order. */
   readonly calls: string[] = [];
   /** The addresses to which connections were ended. */
   readonly connectionsEnded: string[] = [];
   /** The named operation throws this error instead of doing anything. */
-  failing: { readonly operation: "add" | "remove" | "announce"; readonly error: Error } | undefined;
+  failing: { readonly operation: Operation; readonly error: Error } | undefined;
   /** Called after each addition or removal of an address. */
   afterChange: () => void = () => {};
 
-  readonly addresses = {
-    list: async (): Promise<readonly HeldAddress[]> => [...this.held],
-    add: async (spec: AddressSpec): Promise<"added" | "present"> => {
-      this.#begin("add", spec);
-      const family = spec.address.includes(":") ? 6 : 4;
-      if (this.held.some((one) => same(one, spec))) return "present";
-      this.held.push({ ...spec, family, owner: "systole" });
-      this.afterChange();
-      return "added";
-    },
-    remove: async (spec: Omit<AddressSpec, "label" | "broadcast">): Promise<"removed" | "absent"> => {
-      this.#begin("remove", spec);
-      const left = this.held.filter((one) => !same(one, spec));
-      const result = left.length < this.held.length ? "removed" : "absent";
-      this.held = left;
-      this.afterChange();
-      return result;
-    },
-    announce: async (spec: Pick<AddressSpec, "address" | "interface">): Promise<void> => {
-      this.#begin("announce", spec);
-    },
-    watchClaims: (): (() => void) => () => {},
-  };
-  readonly links = {
-    list: async (): Promise<readonly NetworkInterface[]> => this.interfaces,
-    routeTo: async (address: string): Promise<Route | undefined> => this.routes.get(address),
-    watch: (): (() => void) => () => {},
-  };
-  readonly sockets = {
-    boundUdp: (): undefined => undefined,
-    openEcho: async (): Promise<never> => {
-      throw new SystoleError("NETWORK_UNSUPPORTED", "no echo here");
-    },
-    endConnectionsTo: async (address: string): Promise<number> => {
-      this.connectionsEnded.push(address);
-      return 1;
-    },
-  };
+  constructor() {
+    super("lo", "eth0", "eth1");
+    const { add, remove, announce } = this.addresses;
+    this.addresses.add = (spec) => this.#record("add", spec, add);
+    this.addresses.remove = (spec) => this.#record("remove", spec, remove);
+    this.addresses.announce = (spec) => this.#record("announce", spec, announce);
+    this.sockets.endConnectionsTo = async (address) => (this.connectionsEnded.push(address), 1);
+  }
 
-  #begin(
-    operation: "add" | "remove" | "announce",
-    spec: { readonly address: string; readonly interface: string },
-  ): void {
+  async #record<Spec extends Pick<AddressSpec, "address" | "interface">, Result>(
+    operation: Operation,
+    spec: Spec,
+    perform: (spec: Spec) => Promise<Result>,
+  ): Promise<Result> {
     this.calls.push(`${operation} ${spec.address} ${spec.interface}`);
     if (this.failing?.operation === operation) throw this.failing.error;
-    if (!this.interfaces.some((one) => one.name === spec.interface)) {
-      throw new SystoleError("INTERFACE_NOT_FOUND", `no interface ${spec.interface}`);
-    }
+    const result = await perform(spec);
+    if (operation !== "announce" && result !== "present") this.afterChange();
+    return result;
   }
-}
-
-function same(held: HeldAddress, spec: Omit<AddressSpec, "label" | "broadcast">): boolean {
-  return (
-    held.address === spec.address &&
-    held.prefixLength === spec.prefixLength &&
-    held.interface === spec.interface
-  );
 }
 
 export class FakeGuard implements AddressGuard {
@@ -135,9 +95,9 @@ export class FakeHandover implements AddressHandover {
   reason: string | undefined;
   open = 0;
   readonly silent = new Set<string>();
-  readonly #network: FakeNetwork;
+  readonly #network: RecordingNetwork;
 
-  constructor(network: FakeNetwork) {
+  constructor(network: RecordingNetwork) {
     this.#network = network;
   }
 
