@@ -153,7 +153,7 @@ module.exports = {
     {
       name: "runtime-has-no-node",
       severity: "error",
-      from: { path: "^core/src/(runtime|di)", pathNot: test },
+      from: { path: "^core/src/(runtime|di)", pathNot: `${test}|/testkit/` },
       to: {
         pathNot:
           "^(core/src/(ports|events|message|engine|runtime|di)|node_modules/(tsyringe|reflect-metadata))",

@@ -42,7 +42,6 @@ describe("the published code", () => {
       "daemon/src/kit/external-command.ts",
       "daemon/src/linux/log.ts",
       "daemon/src/linux/machine.ts",
-      "daemon/src/linux/notify-socket.ts",
       "daemon/src/linux/processes.ts",
       "daemon/src/node/heartbeat/client-programs.ts",
 
