@@ -1,4 +1,4 @@
-/** Fuzz targets: parsers of netlink messages, of ICMP replies, of the output of `ip`, of the guard's messages and of IP addresses. @packageDocumentation */
+/** Fuzz targets: parsers of netlink messages, of ICMP replies, of the guard's messages and of IP addresses. @packageDocumentation */
 import assert from "node:assert/strict";
 import { decodeEchoReply, withoutIpv4Header } from "../packet-formats.js";
 import {
