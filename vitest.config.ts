@@ -1,7 +1,8 @@
-// Defines the four kinds of test: unit, simulated, lab and machine. scripts/tests/parts.mjs divides their files into parts. Tests import the source, so that
-// they never run against an old build. Labs run `dist`, as users do.
+// Makes a project of each part in scripts/tests/parts.mjs, with the settings of its kind. Tests import the source, so that they never run
+// against an old build. Labs run `dist`, as users do.
+import { availableParallelism } from "node:os";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
-import { LongestFirst } from "./test/src/longest-first.js";
+import { type Part, PARTS, patternsOf } from "./scripts/tests/parts.mjs";
 
 // Not `import`: it would reach Node too, which then gives a package that is required the module that is imported.
 const FROM_SOURCE = ["@systole/source", "node"];
@@ -13,64 +14,64 @@ const SHORT = ["--max-optimized-bytecode-size=300", "--no-turbo-inlining"];
 /** The time to start a program grows with the memory of the process that starts it. */
 const SPAWNING = ["--max-semi-space-size=8", "--single-threaded-gc"];
 
-const setupFiles = ["test/src/end-with-runner.ts", "test/src/no-stray-signals.ts"];
+type Settings = TestProjectInlineConfiguration["test"];
 
-function kind(
-  suffix: string,
-  test: TestProjectInlineConfiguration["test"],
-  conditions = FROM_SOURCE,
-): TestProjectInlineConfiguration {
+const WITH_REAL_TIMERS: Settings = {
+  setupFiles: ["test/src/end-with-runner.ts", "test/src/no-stray-signals.ts"],
+  // A lab waits for about half of its time. More labs at once would delay each other's heartbeats.
+  maxWorkers: availableParallelism() + 1,
+  sequence: { groupOrder: 2 },
+};
+/** The daemons of a lab have a higher priority than qemu, and a guest that they starve is rightly reset by its watchdog. */
+const BEFORE_LABS: Settings = { maxWorkers: 1, sequence: { groupOrder: 1 } };
+
+const KINDS: Record<Part["kind"], Settings> = {
+  unit: {
+    execArgv: [...COMPUTING, ...SHORT],
+    setupFiles: ["test/src/seeded-properties.ts"],
+    maxWorkers: availableParallelism(),
+    maxConcurrency: 40,
+  },
+  simulated: {
+    execArgv: COMPUTING,
+    maxWorkers: availableParallelism(),
+    // These tests have a low priority beside labs.
+    testTimeout: 900_000,
+    hookTimeout: 900_000,
+    server: { deps: { external: [/\/dist\//] } },
+  },
+  lab: {
+    ...WITH_REAL_TIMERS,
+    execArgv: [...SPAWNING, ...SHORT],
+    // The table of docs/safety.md keeps the machine busy for two minutes.
+    env: { SAFETY_BUSY_SECONDS: process.env.SAFETY_BUSY_SECONDS ?? "10" },
+    testTimeout: 240_000,
+    hookTimeout: 120_000,
+  },
+  machine: { ...WITH_REAL_TIMERS, testTimeout: 900_000, hookTimeout: 600_000 },
+};
+
+function project(part: Part): TestProjectInlineConfiguration {
+  // Node.js loads the built packages for the simulator, because vitest's loader slows down each call from one module to another.
+  const conditions = part.kind === "simulated" ? ["node"] : FROM_SOURCE;
   return {
     resolve: { conditions },
     ssr: { resolve: { conditions, externalConditions: conditions } },
     oxc: { decorator: { legacy: true, emitDecoratorMetadata: false } },
     test: {
-      include: [`{core,sdk,witness,sim,daemon,test,plugins/*}/src/**/*${suffix}`],
+      name: part.name,
+      ...patternsOf(part),
+      tags: [{ name: "soak", description: "Left to `npm run soak`." }],
       // The files of a worker share the modules that they import, because loading them takes longer than most tests.
       isolate: false,
       // These limits end what hangs. A busy machine takes its time.
       testTimeout: 120_000,
       expect: { poll: { timeout: 30_000 } },
-      ...test,
+      ...KINDS[part.kind],
+      ...(part.name === "machines" && BEFORE_LABS),
+      ...(part.name === "interop" && { globalSetup: ["test/src/interop/act-records.ts"] }),
     },
   };
 }
 
-export default defineConfig({
-  test: {
-    sequence: { sequencer: LongestFirst },
-    projects: [
-      kind(".test.ts", {
-        name: "unit",
-        exclude: ["**/*.{sim,lab,machine}.test.ts"],
-        execArgv: [...COMPUTING, ...SHORT],
-        setupFiles: ["test/src/seeded-properties.ts"],
-        maxConcurrency: 40,
-      }),
-      // Node.js loads the built packages itself, because vitest's loader slows down each call from one module to another.
-      kind(
-        ".sim.test.ts",
-        // These tests have a low priority beside labs.
-        {
-          name: "simulated",
-          execArgv: COMPUTING,
-          testTimeout: 900_000,
-          hookTimeout: 900_000,
-          server: { deps: { external: [/\/dist\//] } },
-        },
-        ["node"],
-      ),
-      kind(".lab.test.ts", {
-        name: "lab",
-        setupFiles,
-        execArgv: [...SPAWNING, ...SHORT],
-        // The table of docs/safety.md keeps the machine busy for two minutes.
-        env: { SAFETY_BUSY_SECONDS: process.env.SAFETY_BUSY_SECONDS ?? "10" },
-        globalSetup: ["test/src/interop/act-records.ts"],
-        testTimeout: 240_000,
-        hookTimeout: 120_000,
-      }),
-      kind(".machine.test.ts", { name: "machine", setupFiles, testTimeout: 900_000, hookTimeout: 600_000 }),
-    ],
-  },
-});
+export default defineConfig({ test: { slowTestThreshold: 10_000, projects: PARTS.map(project) } });

@@ -1,15 +1,17 @@
 // `npm run check`: runs the static checks and the unit tests, two at a time, and shows the output of those that fail.
 // Usage: node scripts/check.mjs [name ...]
 import { existsSync } from "node:fs";
-import { STATIC_CHECKS } from "./tests/parts.mjs";
 import { root, step } from "./tests/run.mjs";
 
+const IMPORTING = "core/src sdk/src witness/src sim/src plugins daemon/src test/src examples";
 /** The longest first, so that the short ones run beside it. */
 const CHECKS = new Map(
   Object.entries({
     unit: "node scripts/test.mjs unit",
-    ...STATIC_CHECKS,
-    layers: `${STATIC_CHECKS.layers} --cache`,
+    layers: `node --max-semi-space-size=64 --no-turbo-inlining node_modules/.bin/depcruise ${IMPORTING} --config .dependency-cruiser.cjs --cache`,
+    api: "node scripts/api.mjs --check",
+    lint: "node_modules/.bin/oxlint",
+    format: "node_modules/.bin/oxfmt --check .",
   }),
 );
 const ALL = ["types", ...CHECKS.keys()];

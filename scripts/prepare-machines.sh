@@ -35,4 +35,11 @@ modprobe --dirname "$work/debian" --set-version "$version" --show-depends --all 
 cp debian/usr/sbin/sbd "$cache/sbd"
 cp debian/boot/vmlinuz-* "$cache/kernel"
 (cd initrd && find . | ./busybox cpio -o -H newc) >initrd.cpio
+
+# A build server that is a virtual machine itself may have /dev/kvm and still run no guest. Without a root file system the kernel ends at once.
+accelerator=tcg
+if timeout 10 qemu-system-x86_64 -accel kvm -nodefaults -display none -no-reboot -kernel "$cache/kernel" -append panic=-1 2>/dev/null; then
+  accelerator=kvm
+fi
+echo $accelerator >"$cache/accelerator"
 mv initrd.cpio "$cache/initrd"

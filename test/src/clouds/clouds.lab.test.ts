@@ -7,6 +7,7 @@ import { formCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { THREE, TWO, WEB, YAML_FILE } from "../lab-kit/machine-files.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";
+import { soakUnless } from "../soak.js";
 import { FLOATING_IP } from "./hetzner.js";
 import { AWS_ADDRESSES, LabAws } from "./lab-aws.js";
 import { API_URL, LabCloud, type Provider } from "./lab-cloud.js";
@@ -55,28 +56,30 @@ const problemsOf = async (lab: Lab, node: string) =>
   (await lab.run(node, "status")).stdout.replaceAll(/\s+/g, " ");
 
 describeInLab("a cluster in a cloud", () => {
-  it.each([
+  for (const [what, open, address] of [
     ["a floating IP of Hetzner", hetznerIn, FLOATING_IP],
     ["an Elastic IP", LabAws.open, AWS_ADDRESSES.elastic],
     ["a private address of AWS", LabAws.open, AWS_ADDRESSES.private],
     ["a route of AWS", LabAws.open, AWS_ADDRESSES.routed],
-  ] as const)(
-    "moves %s in one step through a flaky API, and replaces a lost machine",
-    async (_what, open, address) => {
-      const { lab, cloud, form, answeredBy, lostAmong } = await machinesIn<Provider>(open);
-      const attempts = await form(address);
-      cloud.health = "flaky";
-      await lab.systole("alpha", "move", "web", "bravo");
-      await answeredBy(attempts, "bravo");
-      await lab.until("alpha to let go", () => lab.holdersOf(address).join() === "bravo");
-      expect(lostAmong(attempts)).toEqual([]);
-      expect(cloud.changes.map(({ node }) => node)).toEqual(["alpha", "bravo"]);
-      await lab.power.switchOff("bravo");
-      await answeredBy(attempts, "alpha");
-    },
-  );
+  ] as const)
+    it(
+      `moves ${what} in one step through a flaky API, and replaces a lost machine`,
+      soakUnless(address === FLOATING_IP || address === AWS_ADDRESSES.elastic),
+      async () => {
+        const { lab, cloud, form, answeredBy, lostAmong } = await machinesIn<Provider>(open);
+        const attempts = await form(address);
+        cloud.health = "flaky";
+        await lab.systole("alpha", "move", "web", "bravo");
+        await answeredBy(attempts, "bravo");
+        await lab.until("alpha to let go", () => lab.holdersOf(address).join() === "bravo");
+        expect(lostAmong(attempts)).toEqual([]);
+        expect(cloud.changes.map(({ node }) => node)).toEqual(["alpha", "bravo"]);
+        await lab.power.switchOff("bravo");
+        await answeredBy(attempts, "alpha");
+      },
+    );
 
-  it("moves an alias IP of Hetzner, and keeps the other aliases", async () => {
+  it("moves an alias IP of Hetzner, and keeps the other aliases", { tags: "soak" }, async () => {
     const { lab, provider, form, answeredBy } = await machinesIn(hetznerIn);
     const { servers } = provider.mock.state;
     for (const [id, server] of servers) server.aliases = [`10.20.1.${id}`];
@@ -91,6 +94,7 @@ describeInLab("a cluster in a cloud", () => {
 
   it.each(["down", "silent"] as const)(
     "stops nothing while the API is %s, and fails over when it is back",
+    { tags: "soak" },
     async (health) => {
       const { lab, cloud, form, answeredBy, lostAmong } = await machinesIn(hetznerIn);
       const attempts = await form(FLOATING_IP);
@@ -115,14 +119,14 @@ describeInLab("a cluster in a cloud", () => {
     },
   );
 
-  it("warns of a stop while the API is down", async () => {
+  it("warns of a stop while the API is down", { tags: "soak" }, async () => {
     const { lab, cloud, form } = await machinesIn(hetznerIn);
     await form(FLOATING_IP);
     cloud.health = "down";
     expect((await lab.run("alpha", "stop")).stderr).toMatch(/no other node can serve web.*HTTP 503/s);
   });
 
-  it("leaves a node that has taken over and cannot reach the API", async () => {
+  it("leaves a node that has taken over and cannot reach the API", { tags: "soak" }, async () => {
     const { lab, cloud, form, answeredBy } = await machinesIn(hetznerIn, ["alpha", "bravo", "charlie"]);
     const attempts = await form(FLOATING_IP);
     await lab.systole("alpha", "node", "standby", "charlie");
@@ -136,7 +140,7 @@ describeInLab("a cluster in a cloud", () => {
     expect(await problemsOf(lab, "charlie")).toContain("bravo cannot serve web");
   });
 
-  it("does not copy a token that the cloud refuses", async () => {
+  it("does not copy a token that the cloud refuses", { tags: "soak" }, async () => {
     const { lab, form } = await machinesIn(hetznerIn);
     await form(FLOATING_IP);
     await lab.node("alpha").host.must(["sh", "-c", "echo typo > /etc/ha.d/hetzner.token"]);
@@ -147,7 +151,7 @@ describeInLab("a cluster in a cloud", () => {
     expect(await lab.node("bravo").host.must(["cat", "/etc/ha.d/hetzner.token"])).not.toContain("typo");
   });
 
-  it("is not made if the cloud accepts the assignment and then fails", async () => {
+  it("is not made if the cloud accepts the assignment and then fails", { tags: "soak" }, async () => {
     const { lab, provider, init } = await machinesIn(hetznerIn);
     provider.mock.state.failures = 1000;
     await expect(formCluster(lab, { init: init(FLOATING_IP) })).rejects.toThrow(
@@ -155,7 +159,7 @@ describeInLab("a cluster in a cloud", () => {
     );
   });
 
-  it("loses nothing when the API fails in the middle of a move", async () => {
+  it("loses nothing when the API fails in the middle of a move", { tags: "soak" }, async () => {
     const { lab, cloud, provider, form, answeredBy, lostAmong } = await machinesIn(hetznerIn);
     const attempts = await form(FLOATING_IP);
     provider.mock.state.failures = 1000;
@@ -174,23 +178,27 @@ describeInLab("a cluster in a cloud", () => {
     expect(lostAmong(attempts)).toEqual([]);
   });
 
-  it("takes back an address that was assigned elsewhere, and asks little at rest", async () => {
-    const { cloud, provider, form, answeredBy } = await machinesIn(hetznerIn);
-    const attempts = await form(FLOATING_IP);
-    await pause(15_000);
-    const before = cloud.calls.api;
-    await pause(30_000);
-    expect(cloud.calls.api - before).toBeLessThanOrEqual(1);
-    provider.mock.state.floatingIps.set(4711, 44);
-    provider.mock.state.changed();
-    await pause(500);
-    await answeredBy(attempts, "alpha");
-  });
+  it(
+    "takes back an address that was assigned elsewhere, and asks little at rest",
+    { tags: "soak" },
+    async () => {
+      const { cloud, provider, form, answeredBy } = await machinesIn(hetznerIn);
+      const attempts = await form(FLOATING_IP);
+      await pause(15_000);
+      const before = cloud.calls.api;
+      await pause(30_000);
+      expect(cloud.calls.api - before).toBeLessThanOrEqual(1);
+      provider.mock.state.floatingIps.set(4711, 44);
+      provider.mock.state.changed();
+      await pause(500);
+      await answeredBy(attempts, "alpha");
+    },
+  );
 
   it.each([
     ["Hetzner", hetznerIn, FLOATING_IP],
     ["AWS", LabAws.open, AWS_ADDRESSES.routed],
-  ] as const)("fences through the API of %s", async (_what, open, address) => {
+  ] as const)("fences through the API of %s", { tags: "soak" }, async (_what, open, address) => {
     const { lab, form, answeredBy } = await machinesIn<Provider>(open, THREE);
     const attempts = await form(address, "--fence");
     await lab.until(
@@ -205,7 +213,7 @@ describeInLab("a cluster in a cloud", () => {
     await answeredBy(attempts, lab.holdersOf(address)[0] ?? "");
   });
 
-  it("moves an address through a function, while the nodes have no token", async () => {
+  it("moves an address through a function, while the nodes have no token", { tags: "soak" }, async () => {
     const key = "k".repeat(32);
     const { lab, answeredBy, lostAmong } = await machinesIn(async (cloud) => {
       const provider = await hetznerIn(cloud);
@@ -228,7 +236,7 @@ addresses: { cloud: mine }`;
   });
 
   describe("init", () => {
-    it("names what is wrong at AWS, and changes nothing", async () => {
+    it("names what is wrong at AWS, and changes nothing", { tags: "soak" }, async () => {
       const { lab, provider, init } = await machinesIn(LabAws.open);
       const refusal = async (address: string) =>
         (await lab.run("alpha", "init", ...init(address))).stderr.replaceAll(/\s+/g, " ");
@@ -245,7 +253,7 @@ addresses: { cloud: mine }`;
       expect([provider.changes, lab.node("alpha").has(YAML_FILE)]).toEqual([[], false]);
     });
 
-    it("names a token that may only read, and a standby finds it later", async () => {
+    it("names a token that may only read, and a standby finds it later", { tags: "soak" }, async () => {
       const { lab, provider, init, form } = await machinesIn(hetznerIn);
       provider.mock.state.isReadOnly = true;
       expect((await lab.run("alpha", "init", ...init(FLOATING_IP))).stderr).toContain("Read & Write");
@@ -256,7 +264,7 @@ addresses: { cloud: mine }`;
       await lab.until("the problem", async () => (await problemsOf(lab, "alpha")).includes("Read & Write"));
     });
 
-    it("asks no metadata service without --cloud", async () => {
+    it("asks no metadata service without --cloud", { tags: "soak" }, async () => {
       const { lab, cloud } = await machinesIn(hetznerIn);
       await lab.gateway.must([
         "nft",

@@ -1,4 +1,5 @@
 // What `drill`, `status` and `leave` do in a cluster of `init --cloud`, against the mock of Hetzner Cloud.
+// @module-tag soak
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { formCluster } from "../lab-kit/init-and-join.js";

@@ -1,6 +1,6 @@
 // `systole apply`, `add` and `remove` change groups on all nodes or on none, and the first group loses no request.
 import { expect, it } from "vitest";
-import { codeOf } from "../lab-kit/page-steps.js";
+import { pageText } from "../lab-kit/page-steps.js";
 import { expectNoLoss } from "./client.js";
 import { joined } from "./clusters.js";
 import { installScript } from "./machine/scripts.js";
@@ -13,7 +13,7 @@ const SECOND = "192.0.2.21";
 const MARK = `add --address ${SECOND} --service mark::shop`;
 /** The block of docs/apply.md below the comment `mark`. */
 const documented = (mark: string) =>
-  new RegExp(`<!-- ${mark} -->\n\`\`\`\\w+\n([^]*?)\`\`\``).exec(codeOf("docs/apply.md"))?.[1] ??
+  new RegExp(`<!-- ${mark} -->\n\`\`\`\\w+\n([^]*?)\`\`\``).exec(pageText("docs/apply.md"))?.[1] ??
   `nothing marked ${mark}`;
 
 async function three() {

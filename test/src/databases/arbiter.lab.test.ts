@@ -1,4 +1,5 @@
 // PostgreSQL on two machines fails over by the vote of an arbiter, which has no copy.
+// @module-tag soak
 import { expect, it, onTestFinished } from "vitest";
 import { addArbiter } from "../hosts/function-node/deployed-arbiter.js";
 import { describeInLab } from "../lab-kit/in-lab.js";

@@ -1,4 +1,5 @@
 // PostgreSQL on two machines whose third vote is a bucket.
+// @module-tag soak
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { parseDocument } from "yaml";
 import { resultOf } from "../lab-kit/cluster-commands.js";

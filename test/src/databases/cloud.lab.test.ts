@@ -1,4 +1,5 @@
 // PostgreSQL behind an address that a cloud's API moves.
+// @module-tag soak
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { FLOATING_IP } from "../clouds/hetzner.js";
 import { LabCloud } from "../clouds/lab-cloud.js";

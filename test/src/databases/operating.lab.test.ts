@@ -43,7 +43,7 @@ const passesCheck = (): Promise<unknown> =>
 describeInLab("operating PostgreSQL on three nodes", () => {
   useCluster({ nodes: THREE });
 
-  it("shows every copy, and nothing of their reports", LONG, async () => {
+  it("shows every copy, and nothing of their reports", { ...LONG, tags: "soak" }, async () => {
     await passesCheck();
     const text = await systole("status");
     expect(text).toMatch(/postgresql on alpha +primary/);
@@ -54,7 +54,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     );
   });
 
-  it("switches over for a move of either group, and for a standby", LONG, async () => {
+  it("switches over for a move of either group, and for a standby", { ...LONG, tags: "soak" }, async () => {
     for (const [group, to] of [
       ["db", "bravo"],
       ["db-address", "charlie"],
@@ -74,133 +74,167 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await native.whole();
   });
 
-  it.each([150, 60])("restarts in turn for max_connections = %i", LONG, async (limit) => {
-    await primary().shell(`echo max_connections = ${limit} >> /etc/postgresql/15/main/postgresql.conf`);
-    await native.lab.systole(primary().name, "sync", "db");
-    await native.until("the advice to restart", async () =>
-      (await systole("status")).includes("db needs a restart on alpha, bravo, charlie"),
-    );
-    await systole("restart", "db");
-    for (const machine of native.lab.nodes)
-      expect(await native.sql(machine, "show max_connections")).toBe(String(limit));
-    expect(await wishes()).toEqual([]);
-    await passesCheck();
-  });
+  it.each([150, 60])(
+    "restarts in turn for max_connections = %i",
+    { ...LONG, tags: "soak" },
+    async (limit) => {
+      await primary().shell(`echo max_connections = ${limit} >> /etc/postgresql/15/main/postgresql.conf`);
+      await native.lab.systole(primary().name, "sync", "db");
+      await native.until("the advice to restart", async () =>
+        (await systole("status")).includes("db needs a restart on alpha, bravo, charlie"),
+      );
+      await systole("restart", "db");
+      for (const machine of native.lab.nodes)
+        expect(await native.sql(machine, "show max_connections")).toBe(String(limit));
+      expect(await wishes()).toEqual([]);
+      await passesCheck();
+    },
+  );
 
-  it("serves on with a limit that PostgreSQL does not start with, also after a failover", LONG, async () => {
-    const first = primary();
-    await alter("set max_connections = 3");
-    expect(await result("restart", "db")).toMatchObject({
-      ok: false,
-      reason: expect.stringMatching(/kept its former max_connections.*superuser_reserved_connections/),
-    });
-    expect(await native.whole()).toBe(first);
-    expect(await systole("status")).toContain("kept its former max_connections");
-    expect(await native.view(first.name)).toMatchObject({ isFailoverSafe: true });
-    const servers = native.lab.nodes.map((machine) => native.serverOf(machine)[0]);
-    await native.lab.power.switchOff(first.name);
-    await native.writesAgain();
-    expect(servers).toContain(native.serverOf(primary())[0]);
-    await native.lab.power.switchOn(first.name);
-    await native.whole();
-    await alter("reset max_connections");
-    await passesCheck();
-  });
+  it(
+    "serves on with a limit that PostgreSQL does not start with, also after a failover",
+    { ...LONG, tags: "soak" },
+    async () => {
+      const first = primary();
+      await alter("set max_connections = 3");
+      expect(await result("restart", "db")).toMatchObject({
+        ok: false,
+        reason: expect.stringMatching(/kept its former max_connections.*superuser_reserved_connections/),
+      });
+      expect(await native.whole()).toBe(first);
+      expect(await systole("status")).toContain("kept its former max_connections");
+      expect(await native.view(first.name)).toMatchObject({ isFailoverSafe: true });
+      const servers = native.lab.nodes.map((machine) => native.serverOf(machine)[0]);
+      await native.lab.power.switchOff(first.name);
+      await native.writesAgain();
+      expect(servers).toContain(native.serverOf(primary())[0]);
+      await native.lab.power.switchOn(first.name);
+      await native.whole();
+      await alter("reset max_connections");
+      await passesCheck();
+    },
+  );
 
   // The standbys pause their replay for some seconds, and PostgreSQL does not promote one that has paused for this.
-  it("fails over just after a node with a higher limit has become the primary", LONG, async () => {
-    const higher = native.lab.node(standby());
-    await native.sql(higher, "alter system set max_locks_per_transaction = 128");
-    await systole("restart", "db", "--node", higher.name);
-    await native.whole();
-    await systole("move", "db", higher.name, "--for", "1h");
-    await native.writesAgain();
-    await native.lab.power.switchOff(higher.name);
-    await native.writesAgain();
-    expect(await native.sql(primary(), "show max_locks_per_transaction")).toBe("128");
-    await native.lab.power.switchOn(higher.name);
-    await native.until("its return", async () => (await native.whole()) === higher);
-    await systole("clear", "db");
-    await alter("reset max_locks_per_transaction");
-    await systole("restart", "db");
-    await passesCheck();
-  });
+  it(
+    "fails over just after a node with a higher limit has become the primary",
+    { ...LONG, tags: "soak" },
+    async () => {
+      const higher = native.lab.node(standby());
+      await native.sql(higher, "alter system set max_locks_per_transaction = 128");
+      await systole("restart", "db", "--node", higher.name);
+      await native.whole();
+      await systole("move", "db", higher.name, "--for", "1h");
+      await native.writesAgain();
+      await native.lab.power.switchOff(higher.name);
+      await native.writesAgain();
+      expect(await native.sql(primary(), "show max_locks_per_transaction")).toBe("128");
+      await native.lab.power.switchOn(higher.name);
+      await native.until("its return", async () => (await native.whole()) === higher);
+      await systole("clear", "db");
+      await alter("reset max_locks_per_transaction");
+      await systole("restart", "db");
+      await passesCheck();
+    },
+  );
 
-  it("names a setting that the next primary has missed, also after a rewind", LONG, async () => {
-    const former = primary();
-    const cable = { kind: "isolate", node: former.name } as const;
-    await native.lab.inject(cable);
-    await native.sql(former, "alter system set work_mem = '7MB'");
-    await native.sql(former, "set synchronous_commit = local; create table diverged (); checkpoint");
-    await native.lab.power.switchOff(former.name);
-    await native.lab.end(cable);
-    await native.writesAgain();
-    await native.lab.power.switchOn(former.name);
-    await native.until("the problem", async () =>
-      (await native.lab.run(former.name, "status")).stdout.includes("the primary's setting work_mem"),
-    );
-    expect(former.logTail(100)).toContain("replica.rewound");
-    expect(await native.sql(former, "show work_mem")).toBe("7MB");
-    await alter("set work_mem = '7MB'");
-    await passesCheck();
-    await alter("reset work_mem");
-    await native.until("the reset", async () => (await native.sql(former, "show work_mem")) === "4MB");
-    await passesCheck();
-  });
+  it(
+    "names a setting that the next primary has missed, also after a rewind",
+    { ...LONG, tags: "soak" },
+    async () => {
+      const former = primary();
+      const cable = { kind: "isolate", node: former.name } as const;
+      await native.lab.inject(cable);
+      await native.sql(former, "alter system set work_mem = '7MB'");
+      await native.sql(former, "set synchronous_commit = local; create table diverged (); checkpoint");
+      await native.lab.power.switchOff(former.name);
+      await native.lab.end(cable);
+      await native.writesAgain();
+      await native.lab.power.switchOn(former.name);
+      await native.until("the problem", async () =>
+        (await native.lab.run(former.name, "status")).stdout.includes("the primary's setting work_mem"),
+      );
+      expect(former.logTail(100)).toContain("replica.rewound");
+      expect(await native.sql(former, "show work_mem")).toBe("7MB");
+      await alter("set work_mem = '7MB'");
+      await passesCheck();
+      await alter("reset work_mem");
+      await native.until("the reset", async () => (await native.sql(former, "show work_mem")) === "4MB");
+      await passesCheck();
+    },
+  );
 
-  it("does not restart into a limit with which no standby could follow", LONG, async () => {
-    await alter("set max_wal_senders = 0");
-    expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*max_wal_senders is 0/);
-    for (const word of ["disable", "enable"]) await systole(word, "db");
-    expect(await native.sql(await native.whole(), "show max_wal_senders")).toBe("10");
-    await alter("reset max_wal_senders");
-    await passesCheck();
-  });
+  it(
+    "does not restart into a limit with which no standby could follow",
+    { ...LONG, tags: "soak" },
+    async () => {
+      await alter("set max_wal_senders = 0");
+      expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*max_wal_senders is 0/);
+      for (const word of ["disable", "enable"]) await systole(word, "db");
+      expect(await native.sql(await native.whole(), "show max_wal_senders")).toBe("10");
+      await alter("reset max_wal_senders");
+      await passesCheck();
+    },
+  );
 
-  it.each(["", "unlogged"])("restarts only the primary, with a table that is %j", LONG, async (kind) => {
-    await native.sql(primary(), `create ${kind} table staged as select 42`);
-    if (kind !== "")
-      await native.until("the survey", async () => JSON.stringify(await native.view("alpha")).includes(kind));
-    const sinceMs = monotonicMs();
-    await systole("restart", "db", "--node", primary().name);
-    await native.writesAgain();
-    // For so long a stop would wait for an election, which does not begin before the copy is back.
-    expect(native.longestGapMs(sinceMs)).toBeLessThan(10_000);
-    expect(await native.sql(await native.whole(), "table staged; drop table staged")).toBe("42");
-    await native.until(
-      "the survey",
-      async () => !JSON.stringify(await native.view("alpha")).includes("unlogged"),
-    );
-    await passesCheck();
-  });
+  it.each(["", "unlogged"])(
+    "restarts only the primary, with a table that is %j",
+    { ...LONG, tags: "soak" },
+    async (kind) => {
+      await native.sql(primary(), `create ${kind} table staged as select 42`);
+      if (kind !== "")
+        await native.until("the survey", async () =>
+          JSON.stringify(await native.view("alpha")).includes(kind),
+        );
+      const sinceMs = monotonicMs();
+      await systole("restart", "db", "--node", primary().name);
+      await native.writesAgain();
+      // For so long a stop would wait for an election, which does not begin before the copy is back.
+      expect(native.longestGapMs(sinceMs)).toBeLessThan(10_000);
+      expect(await native.sql(await native.whole(), "table staged; drop table staged")).toBe("42");
+      await native.until(
+        "the survey",
+        async () => !JSON.stringify(await native.view("alpha")).includes("unlogged"),
+      );
+      await passesCheck();
+    },
+  );
 
-  it("does not stop the primary for a restart with files that it refuses", LONG, async () => {
-    const [first, file] = [primary(), "/etc/postgresql/15/main/postgresql.conf"];
-    const [pid] = native.serverOf(first);
-    await sh(first, `echo shared_bufers = 1MB >> ${file}`);
-    expect((await result("restart", "db", "--node", first.name)).reason).toMatch(
-      /^nothing was changed.*shared_bufers/,
-    );
-    expect(native.serverOf(first)[0]).toBe(pid);
-    await sh(first, `sed -i /shared_bufers/d ${file}`);
-    await passesCheck();
-  });
+  it(
+    "does not stop the primary for a restart with files that it refuses",
+    { ...LONG, tags: "soak" },
+    async () => {
+      const [first, file] = [primary(), "/etc/postgresql/15/main/postgresql.conf"];
+      const [pid] = native.serverOf(first);
+      await sh(first, `echo shared_bufers = 1MB >> ${file}`);
+      expect((await result("restart", "db", "--node", first.name)).reason).toMatch(
+        /^nothing was changed.*shared_bufers/,
+      );
+      expect(native.serverOf(first)[0]).toBe(pid);
+      await sh(first, `sed -i /shared_bufers/d ${file}`);
+      await passesCheck();
+    },
+  );
 
-  it("waits for the copy of an edit, and restarts nothing if that fails", LONG, async () => {
-    const [first, file] = [primary(), "/etc/postgresql/15/main/postgresql.conf"];
-    const servers = () => native.lab.nodes.map((machine) => native.serverOf(machine)[0]);
-    const [before, included] = [servers(), `${native.data}.conf`];
-    await sh(first, `echo shared_buffers = 24MB > ${included}; echo "include '${included}'" >> ${file}`);
-    expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*not on all standbys/);
-    expect(servers()).toEqual(before);
-    await sh(first, `sed -i '$s/.*/shared_buffers = 24MB/' ${file}; rm ${included}`);
-    await systole("restart", "db");
-    for (const machine of native.lab.nodes)
-      expect(await native.sql(machine, "show shared_buffers")).toBe("24MB");
-    await passesCheck();
-  });
+  it(
+    "waits for the copy of an edit, and restarts nothing if that fails",
+    { ...LONG, tags: "soak" },
+    async () => {
+      const [first, file] = [primary(), "/etc/postgresql/15/main/postgresql.conf"];
+      const servers = () => native.lab.nodes.map((machine) => native.serverOf(machine)[0]);
+      const [before, included] = [servers(), `${native.data}.conf`];
+      await sh(first, `echo shared_buffers = 24MB > ${included}; echo "include '${included}'" >> ${file}`);
+      expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*not on all standbys/);
+      expect(servers()).toEqual(before);
+      await sh(first, `sed -i '$s/.*/shared_buffers = 24MB/' ${file}; rm ${included}`);
+      await systole("restart", "db");
+      for (const machine of native.lab.nodes)
+        expect(await native.sql(machine, "show shared_buffers")).toBe("24MB");
+      await passesCheck();
+    },
+  );
 
-  it("restarts nothing while an edit awaits a manual copy", LONG, async () => {
+  it("restarts nothing while an edit awaits a manual copy", { ...LONG, tags: "soak" }, async () => {
     const useCopy = async (copy: string) => {
       await native.lab.node("alpha").shell(`sed -i 's/copy: [a-z]*/copy: ${copy}/' ${YAML_FILE}`);
       await systole("apply");
@@ -218,7 +252,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
   // PostgreSQL itself would go on with the other family.
   it.each(["0.0.0.0", "127.0.0.1", "::1"])(
     "fails a standby whose port is taken on %s",
-    LONG,
+    { ...LONG, tags: "soak" },
     async (host) => {
       const machine = native.lab.node(standby());
       const listen = `const server = net.createServer().on("error", () => setTimeout(listen, 5));
@@ -238,7 +272,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     },
   );
 
-  it("updates the primary last", LONG, async () => {
+  it("updates the primary last", { ...LONG, tags: "soak" }, async () => {
     const { name } = primary();
     const { state, updated, problem } = await resultOf(native.lab.node(standby()), UPDATE);
     expect([state, problem, (updated as string[]).at(-1)]).toEqual(["done", undefined, name]);
@@ -247,7 +281,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
 
   it.each([[[]], [["--kill-daemon"]]])(
     "passes a drill with %j on the port of the database",
-    LONG,
+    { ...LONG, tags: "soak" },
     async (fault) => {
       expect(await result("drill", ...fault)).toMatchObject({
         result: "passed",
@@ -257,7 +291,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     },
   );
 
-  it("replaces the daemon of the primary unnoticed", LONG, async () => {
+  it("replaces the daemon of the primary unnoticed", { ...LONG, tags: "soak" }, async () => {
     const [machine, sinceMs] = [primary(), monotonicMs()];
     const [postmaster] = native.serverOf(machine);
     native.lastRefusal = "";
@@ -272,7 +306,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     expect(native.longestGapMs(sinceMs)).toBeLessThan(1000);
   });
 
-  it("copies a standby anew, and records the operator", LONG, async () => {
+  it("copies a standby anew, and records the operator", { ...LONG, tags: "soak" }, async () => {
     const name = standby();
     expect((await result("recopy", "db", primary().name)).reason).toContain("has the primary");
     expect(await result("recopy", "postgresql", name)).toMatchObject({ ok: true, changed: true });
@@ -284,7 +318,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
 describeInLab("operating PostgreSQL on one node, and on two without a witness", () => {
   useCluster({ nodes: TWO, members: ["alpha"] });
 
-  it("simply restarts the only copy, also for a lower limit", LONG, async () => {
+  it("simply restarts the only copy, also for a lower limit", { ...LONG, tags: "soak" }, async () => {
     const [before] = native.serverOf(primary());
     await alter("set max_connections = 30");
     await systole("restart", "db");
@@ -302,14 +336,14 @@ describeInLab("operating PostgreSQL on one node, and on two without a witness", 
     expect((await result("drill", "--kill-daemon"))["problem"]).toContain("[failover-unsafe]");
   });
 
-  it("updates both", LONG, async () => {
+  it("updates both", { ...LONG, tags: "soak" }, async () => {
     expect(await result(...UPDATE)).toMatchObject({
       state: "done",
       updated: ["bravo", "alpha"],
     });
   });
 
-  it("keeps its primary while `apply` replaces the daemons", LONG, async () => {
+  it("keeps its primary while `apply` replaces the daemons", { ...LONG, tags: "soak" }, async () => {
     const [postmaster] = native.serverOf(primary());
     editConfiguration(native.lab.node("alpha"), "timings: { deadtime: 6s }");
     expect(await systole("apply")).toContain("bravo uses the new settings");

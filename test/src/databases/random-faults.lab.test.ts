@@ -1,5 +1,6 @@
 // Random faults under concurrent writers. No acknowledged row may be lost, no forecast may be wrong, and the cluster must become whole again without an operator.
 // A seed divides all kinds of rounds between the clusters.
+// @module-tag soak
 import { expect, it, onTestFinished } from "vitest";
 import { Dice } from "../lab-kit/dice.js";
 import { describeInLab } from "../lab-kit/in-lab.js";

@@ -141,6 +141,7 @@ describeInLab("PostgreSQL in two commands", () => {
 
   it(
     "needs no restart after a reload if pg_hba.conf and pg_ident.conf are root's",
+    { timeout: TEST_MS, tags: "soak" },
     async () => {
       const lab = await openLab("used");
       const alpha = lab.node("alpha");
@@ -153,7 +154,6 @@ describeInLab("PostgreSQL in two commands", () => {
       expect(await local(alpha, "select count(error) from pg_file_settings")).toBe("0");
       await lab.systole("alpha", "status", "--check");
     },
-    TEST_MS,
   );
 
   it(
@@ -205,6 +205,7 @@ describeInLab("PostgreSQL in two commands", () => {
 
   it(
     "adds the database to a running cluster, and removes it with its addresses",
+    { timeout: TEST_MS, tags: "soak" },
     async () => {
       const lab = await openLab("used", "used", "empty");
       const [alpha, bravo] = [lab.node("alpha"), lab.node("bravo")];
@@ -249,6 +250,5 @@ describeInLab("PostgreSQL in two commands", () => {
       await streams(lab, "alpha charlie");
       await lab.until("the row", async () => (await local(alpha, "select count(*) from rows")) === "2");
     },
-    TEST_MS,
   );
 });

@@ -2,4 +2,8 @@
 import { declareScenarios } from "../lab/safety/declare-scenarios.js";
 import { inSequence } from "../lab/safety/scenarios.js";
 
-declareScenarios("a daemon that fails", [inSequence("plain", "clock-master", "stop-cont", "kill-9")]);
+declareScenarios(
+  "a daemon that fails",
+  [inSequence("plain", "clock-master", "stop-cont", "kill-9")],
+  () => true,
+);

@@ -1,4 +1,5 @@
 // Foreign clusters, wrong clocks, and huge or broken messages beside a real heartbeat: no daemon ends, and nothing moves.
+// @module-tag soak
 import type { Act } from "../lab-kit/acts.js";
 import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
 import { giveClock } from "../lab-kit/lab-node.js";

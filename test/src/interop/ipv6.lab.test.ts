@@ -1,4 +1,5 @@
 // Clusters over IPv6, with global and link-local addresses and with a multicast group: two Systole nodes, and Systole with heartbeat.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { NODE_NAMES, type NodeName } from "../lab-kit/cluster-files.js";
 import type { Lab } from "../lab-kit/lab.js";

@@ -1,5 +1,6 @@
 // Changes keys beside heartbeat as docs/wire.md describes: list both keys, change one node after the other, remove the old key. heartbeat
 // changes first once, and Systole once.
+// @module-tag soak
 import type { Act } from "../lab-kit/acts.js";
 import { CLUSTER1, MASTER, type NodeName } from "../lab-kit/cluster-files.js";
 import { Intruder } from "../lab-kit/intruder.js";

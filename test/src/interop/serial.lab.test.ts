@@ -31,82 +31,80 @@ function options(pair: Pair, modem: NullModem, alone: boolean): PairOptions {
   };
 }
 
-for (const pair of [BOTH_SYSTOLE, { master: "systole", cluster1: "heartbeat" }] as const) {
-  describePair(pair, "on a serial line alone", () => {
-    let modem: NullModem;
-    let lab: Lab;
-    const device = (node: NodeName): string => modem.path(end(node));
+const MIXED: Pair = { master: "systole", cluster1: "heartbeat" };
 
-    beforeAll(async () => {
-      modem = new NullModem();
-      lab = await openAtRest(options(pair, modem, true));
-    });
+describePair(MIXED, "on a serial line alone", () => {
+  let modem: NullModem;
+  let lab: Lab;
+  const device = (node: NodeName): string => modem.path(end(node));
 
-    it("hear each other over it", async () => {
-      expect(await bothSee(lab, "active up", device)).toBe("active up");
-      expect(Math.min(modem.sentBy("left"), modem.sentBy("right"))).toBeGreaterThan(1000);
-    });
-
-    it("move the group when the active node is stopped, and back when it returns", async () => {
-      await goThrough(lab, [stop("master", "cluster1"), start("master", "master")]);
-      expect(await bothSee(lab, "active up", device)).toBe("active up");
-    });
-
-    it("keep working with noise on the line", async () => {
-      for (const text of NOISE) {
-        for (const towards of ["left", "right"] as const) modem.inject(towards, Buffer.from(text, "latin1"));
-      }
-      expect(await settledOn(lab, "master")).toBe("master");
-      expect(await bothSee(lab, "active up", device)).toBe("active up");
-    });
-
-    afterAll(async () => {
-      await lab.close();
-      await modem.close();
-    });
+  beforeAll(async () => {
+    modem = new NullModem();
+    lab = await openAtRest(options(MIXED, modem, true));
   });
-}
 
-for (const pair of [BOTH_SYSTOLE, { master: "heartbeat", cluster1: "systole" }] as const) {
-  describePair(pair, "on a serial line beside ucast", () => {
-    let modem: NullModem;
-    let lab: Lab;
-    const device = (node: NodeName): string => modem.path(end(node));
-
-    beforeAll(async () => {
-      modem = new NullModem();
-      lab = await openAtRest(options(pair, modem, false));
-    });
-
-    it("hear each other over both media", async () => {
-      expect(await bothSee(lab, "active up", device)).toBe("active up");
-      expect(await bothSee(lab, "active up", () => "eth0")).toBe("active up");
-    });
-
-    it("notice when the line is cut and mended, and move nothing", async () => {
-      modem.cut();
-      expect(await bothSee(lab, "active dead", device)).toBe("active dead");
-      expect(await settledOn(lab, "master")).toBe("master");
-      modem.mend();
-      expect(await bothSee(lab, "active up", device)).toBe("active up");
-    });
-
-    it("agree over the line which node serves when one loses its network", async () => {
-      await goThrough(lab, [pullCable("master")]);
-      expect(await bothSee(lab, "active dead", () => "eth0")).toBe("active dead");
-      expect(await bothSee(lab, "active up", device)).toBe("active up");
-      // The isolated node has stopped its groups: without the line both would have the address now.
-      expect(lab.holders.now()).toEqual(["cluster1"]);
-    });
-
-    it("hear each other over both media again when the network is back", async () => {
-      await lab.inject({ kind: "mend" });
-      expect(await bothSee(lab, "active up", () => "eth0")).toBe("active up");
-    });
-
-    afterAll(async () => {
-      await lab.close();
-      await modem.close();
-    });
+  it("hear each other over it", async () => {
+    expect(await bothSee(lab, "active up", device)).toBe("active up");
+    expect(Math.min(modem.sentBy("left"), modem.sentBy("right"))).toBeGreaterThan(1000);
   });
-}
+
+  it("move the group when the active node is stopped, and back when it returns", async () => {
+    await goThrough(lab, [stop("master", "cluster1"), start("master", "master")]);
+    expect(await bothSee(lab, "active up", device)).toBe("active up");
+  });
+
+  it("keep working with noise on the line", async () => {
+    for (const text of NOISE) {
+      for (const towards of ["left", "right"] as const) modem.inject(towards, Buffer.from(text, "latin1"));
+    }
+    expect(await settledOn(lab, "master")).toBe("master");
+    expect(await bothSee(lab, "active up", device)).toBe("active up");
+  });
+
+  afterAll(async () => {
+    await lab.close();
+    await modem.close();
+  });
+});
+
+describePair(BOTH_SYSTOLE, "on a serial line beside ucast", () => {
+  let modem: NullModem;
+  let lab: Lab;
+  const device = (node: NodeName): string => modem.path(end(node));
+
+  beforeAll(async () => {
+    modem = new NullModem();
+    lab = await openAtRest(options(BOTH_SYSTOLE, modem, false));
+  });
+
+  it("hear each other over both media", async () => {
+    expect(await bothSee(lab, "active up", device)).toBe("active up");
+    expect(await bothSee(lab, "active up", () => "eth0")).toBe("active up");
+  });
+
+  it("notice when the line is cut and mended, and move nothing", async () => {
+    modem.cut();
+    expect(await bothSee(lab, "active dead", device)).toBe("active dead");
+    expect(await settledOn(lab, "master")).toBe("master");
+    modem.mend();
+    expect(await bothSee(lab, "active up", device)).toBe("active up");
+  });
+
+  it("agree over the line which node serves when one loses its network", async () => {
+    await goThrough(lab, [pullCable("master")]);
+    expect(await bothSee(lab, "active dead", () => "eth0")).toBe("active dead");
+    expect(await bothSee(lab, "active up", device)).toBe("active up");
+    // The isolated node has stopped its groups: without the line both would have the address now.
+    expect(lab.holders.now()).toEqual(["cluster1"]);
+  });
+
+  it("hear each other over both media again when the network is back", async () => {
+    await lab.inject({ kind: "mend" });
+    expect(await bothSee(lab, "active up", () => "eth0")).toBe("active up");
+  });
+
+  afterAll(async () => {
+    await lab.close();
+    await modem.close();
+  });
+});

@@ -1,6 +1,6 @@
 // Shared by the tests in the lab: they are skipped on machines where no lab can run (with CI=true they fail), open a started cluster, and
 // wait for it.
-import { describe } from "vitest";
+import { describe, type TestOptions } from "vitest";
 import { act, runAct, settled, type ActId, type ActResult } from "./acts.js";
 import { NODE_NAMES, type NodeName } from "./cluster-files.js";
 import type { StatusDocument } from "./daemon-status.js";
@@ -13,9 +13,13 @@ import { LabError, waitFor } from "./wait.js";
 const ability = labAbility();
 
 /** Like `describe`, but skipped on machines where no lab can run. With CI=true the tests run, and opening the lab fails with the reason. */
-export function describeInLab(name: string, body: () => void): void {
+export function describeInLab(
+  name: string,
+  ...rest: [body: () => void] | [options: TestOptions, body: () => void]
+): void {
+  const [options, body] = rest.length === 1 ? [{}, rest[0]] : rest;
   const skip = ability.kind === "impossible" && process.env.CI !== "true";
-  describe.skipIf(skip)(`${name}`, () => {
+  describe.skipIf(skip)(`${name}`, options, () => {
     body();
   });
 }

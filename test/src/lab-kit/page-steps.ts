@@ -1,5 +1,5 @@
 // Reads the steps of a migration from a page of the manual, and runs their commands on lab nodes.
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import type { NodeName } from "./cluster-files.js";
 import { PATIENCE_MS } from "./in-lab.js";
 import type { LabNode } from "./lab-node.js";
@@ -12,15 +12,14 @@ interface Step {
   readonly lines: readonly string[];
 }
 
-/** A page, of which only the blocks of code and their markers may be used. Under `verify` it has nothing else: see scripts/tests/page-code.mjs. */
-export function codeOf(page: string): string {
-  const code = new URL(`../../../build/code-of-pages/${page}`, import.meta.url);
-  return readFileSync(existsSync(code) ? code : new URL(`../../../${page}`, import.meta.url), "utf8");
+/** `page`: its path in the checkout. */
+export function pageText(page: string): string {
+  return readFileSync(new URL(`../../../${page}`, import.meta.url), "utf8");
 }
 
 /** The shell blocks after a marker `<!-- step: NAME on NODE, NODE -->`. */
 export function stepsOf(file: string): readonly Step[] {
-  const page = codeOf(`docs/${file}`);
+  const page = pageText(`docs/${file}`);
   return [...page.matchAll(/<!-- step: (.+) on (.+) -->\n```sh\n([^`]*)```/g)].map(
     ([, name = "", nodes = "", text = ""]) => ({
       name,
@@ -32,7 +31,7 @@ export function stepsOf(file: string): readonly Step[] {
 
 /** The block of code of a page after the marker `<!-- executed: NAME -->`. */
 export function documented(page: string, name: string): string {
-  const text = codeOf(page);
+  const text = pageText(page);
   const found = new RegExp(`<!-- executed: ${name} -->\\n\`\`\`\\w+\\n(.*?)\\n\`\`\``, "s").exec(text)?.[1];
   if (found === undefined) throw new Error(`${page} has no block ${name}`);
   return found;

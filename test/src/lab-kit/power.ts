@@ -83,7 +83,7 @@ export function powerFiles(names: readonly string[] = NODE_NAMES): readonly View
     version: "1.0.0",
     type: "module",
     exports: "./index.js",
-    peerDependencies: { "@systole/sdk": "^0.1.0" },
+    peerDependencies: { "@systole/sdk": "^1.0.0" },
   };
   return [
     { path: `${POWER_DEVICE}/package.json`, text: JSON.stringify(manifest) },

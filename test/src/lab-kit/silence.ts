@@ -11,15 +11,12 @@ export class Silence {
   isSilent = false;
   private monitor: ChildProcess | undefined;
   private restart: NodeJS.Timeout | undefined;
-  /** Version 1.0.0 has the address only in the table's name. */
-  private readonly tableName: string;
 
   /** `enter` returns the command line that runs a program on the host. */
   constructor(
     private readonly address: string,
     private readonly enter: (argv: readonly string[]) => readonly string[] = (argv) => argv,
   ) {
-    this.tableName = `systole_${Buffer.from(address.split(".").map(Number)).toString("hex")}`;
     this.watch();
   }
 
@@ -27,7 +24,6 @@ export class Silence {
   isSilentNow(): boolean {
     const [program = "nft", ...args] = this.enter(["nft", "list", "ruleset", "arp"]);
     const { stdout } = spawnSync(program, args, { env: hostEnvironment(), encoding: "utf8" });
-    if (stdout?.includes(`table arp ${this.tableName} {`)) return true;
     // Addresses that move together share one set.
     return [...(stdout ?? "").matchAll(/set silent \{[^}]*\}/gu)].some(([set]) =>
       set.split(/[\s,]/u).includes(this.address),
@@ -59,8 +55,7 @@ export class Silence {
       if (line.startsWith("# new generation")) this.isSilent = tables.size > 0;
       if (table === undefined) return;
       if (verb === "delete" && kind === "table") tables.delete(table);
-      else if (verb === "add" && (table === this.tableName || rest === `silent { ${this.address} }`))
-        tables.add(table);
+      else if (verb === "add" && rest === `silent { ${this.address} }`) tables.add(table);
     });
   }
 }

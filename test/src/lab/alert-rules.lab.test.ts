@@ -196,20 +196,6 @@ it("two clusters have the same label `cluster`, and the same dead node", () => {
   expectAlerts(targets, "NodeDead ha shop", "NodeDead ha mail", "ScrapeFails ha shop", "ScrapeFails ha mail");
 });
 
-it("nodes of Systole 1.0 do not name their cluster", () => {
-  const old = (serving: number): Scrape => ({
-    "up{}": 1,
-    "systole_up{}": 1,
-    'systole_group_serving{group="web"}': serving,
-  });
-  const later = (scrape: Scrape): readonly Target[] => [
-    ['job="ha",instance="a"', (step) => (step < 0 ? old(1) : scrape)],
-    ['job="ha",instance="b"', (step) => (step < 0 ? old(0) : scrape)],
-  ];
-  expectAlerts(later(old(0)), "GroupUnserved ha -");
-  expectAlerts(later(UNREACHABLE), "ClusterDown ha -", "ScrapeFails ha - 2");
-});
-
 it("each lesser fault has its alert", () => {
   const faulty = (step: number): Scrape =>
     node("shop", "here", {

@@ -1,9 +1,10 @@
 // Alerts on two real daemons: the program of docs/alerts.md hears of nodes and resources.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";
 import { TWO, WEB } from "../lab-kit/machine-files.js";
-import { codeOf } from "../lab-kit/page-steps.js";
+import { pageText } from "../lab-kit/page-steps.js";
 import { waitFor } from "../lab-kit/wait.js";
 
 const AGENT = "/etc/ha.d/alert.sh";
@@ -16,7 +17,7 @@ alerts:
   - { program: ${AGENT}, recipients: [${FILE}] }
 `;
 
-const page = codeOf("docs/alerts.md");
+const page = pageText("docs/alerts.md");
 const agent = /<!-- agent -->\n```sh\n([^]*?)```/.exec(page)?.[1] ?? "";
 
 describeInLab("alerts", () => {

@@ -1,4 +1,5 @@
 // Debian's unmodified agents that write attributes, on two real daemons: what they measure on one node is seen on the other.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab, PATIENCE_MS } from "../lab-kit/in-lab.js";
 import { formCluster } from "../lab-kit/init-and-join.js";

@@ -1,4 +1,5 @@
 // docs/guides/bgp.md on three nodes in three subnets. The client's host is their router, and reaches the address only by the routes that BIRD learns.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { cutsBetween } from "../lab-kit/faults.js";
 import type { Host } from "../lab-kit/host.js";

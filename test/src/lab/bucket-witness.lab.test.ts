@@ -145,7 +145,7 @@ describeInLab("a bucket as the witness", () => {
     await untilQuiet();
   });
 
-  it("gets another key with `apply`, which refuses a wrong one", LONG, async () => {
+  it("gets another key with `apply`, which refuses a wrong one", { ...LONG, tags: "soak" }, async () => {
     const apply = (key: string) =>
       lab
         .node("alpha")
@@ -160,13 +160,13 @@ describeInLab("a bucket as the witness", () => {
     await untilQuiet();
   });
 
-  it("is passed on to a node that joins", LONG, async () => {
+  it("is passed on to a node that joins", { ...LONG, tags: "soak" }, async () => {
     await joinCluster(lab, "charlie", "bravo");
     expect(lab.node("charlie").read("/etc/ha.d/witness.key")).toBe(`${KEYS.write}\n`);
     await expect.poll(() => alertsOf("charlie"), PATIENTLY).toEqual([]);
   });
 
-  it("lets one process at a time lead, each in a higher epoch", LONG, async () => {
+  it("lets one process at a time lead, each in a higher epoch", { ...LONG, tags: "soak" }, async () => {
     const printed = await lab.client.must(
       [process.execPath, "--input-type=module"],
       CANDIDATES,

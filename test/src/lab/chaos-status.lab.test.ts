@@ -1,6 +1,7 @@
 // The faults of real machines, at random, on the clusters of the table of planned changes. Two rules must hold after a bounded delay: the status says
 // that a group is served exactly when a client gets answers, and a cluster whose status is stable survives the loss of the serving node.
 // SYSTOLE_CHAOS_FAULTS=disk chooses faults by a pattern.
+// @module-tag soak
 import { it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Round } from "./machine-faults/round.js";

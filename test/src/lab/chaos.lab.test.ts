@@ -1,5 +1,6 @@
 // Random faults and operators' commands on a cluster of `init` and `join`. chaos/checks.ts lists what must hold.
 // SYSTOLE_CHAOS_NODES=5 takes up to five nodes.
+// @module-tag soak
 import { it, onTestFinished, expect } from "vitest";
 import { Dice } from "../lab-kit/dice.js";
 import { describeInLab } from "../lab-kit/in-lab.js";

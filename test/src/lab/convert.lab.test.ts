@@ -1,5 +1,6 @@
 // Follows docs/migrate-keepalived.md and docs/migrate-pacemaker.md line by line: running clusters of the real programs become Systole clusters, and
 // go back.
+// @module-tag soak
 import { cpSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";

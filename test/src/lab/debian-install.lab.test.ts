@@ -47,7 +47,7 @@ ip link set eth0 up
 ip link set eth1 up
 ip address add 10.99.0.1/24 dev eth0`;
 
-/** Lets the server answer other hosts, as the manual of 1.0.0 describes. */
+/** Lets the server answer other hosts, by a drop-in. */
 const FOR_OTHER_HOSTS = `set -e
 umask 077
 mkdir -p /etc/systole /etc/systemd/system/systole-web.service.d

@@ -1,4 +1,5 @@
 // The Debian package against the rules of Debian.
+// @module-tag soak
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
 import { builtPackage } from "./linux-package.js";

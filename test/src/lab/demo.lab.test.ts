@@ -49,26 +49,30 @@ describeInLab("npm run demo", () => {
     expect(leftBy(pid)).toEqual([]);
   });
 
-  it("ends at once on Ctrl-C, and leaves nothing behind", async () => {
+  it("ends at once on Ctrl-C, and leaves nothing behind", { tags: "soak" }, async () => {
     const { pid, code } = await runDemo([], "cold start");
     expect(code).toBe(130);
     expect(leftBy(pid)).toEqual([]);
   });
 
-  it("with --web serves a page on which the group can be moved", async () => {
-    const { page, close } = await openBrowser();
-    const { pid, code } = await runDemo(["--web"], "The cluster is running", async (text) => {
-      await page.goto(/The page stays at (\S+)/.exec(text)?.[1] ?? "");
-      await page.getByRole("link", { name: "10.10.180.220/24/eth0:0", exact: true }).click();
-      await page.getByText("served by master").waitFor();
-      await page.getByText("Move here").click();
-      await page.getByText("move 10.10.180.220/24/eth0:0 from master to cluster1").waitFor();
-      await page.getByRole("button", { name: "to cluster1" }).click();
-      await page.getByText("served by cluster1").waitFor();
-    }).finally(close);
-    expect(code).toBe(0);
-    expect(leftBy(pid)).toEqual([]);
-  }, 300_000);
+  it(
+    "with --web serves a page on which the group can be moved",
+    { timeout: 300_000, tags: "soak" },
+    async () => {
+      const { page, close } = await openBrowser();
+      const { pid, code } = await runDemo(["--web"], "The cluster is running", async (text) => {
+        await page.goto(/The page stays at (\S+)/.exec(text)?.[1] ?? "");
+        await page.getByRole("link", { name: "10.10.180.220/24/eth0:0", exact: true }).click();
+        await page.getByText("served by master").waitFor();
+        await page.getByText("Move here").click();
+        await page.getByText("move 10.10.180.220/24/eth0:0 from master to cluster1").waitFor();
+        await page.getByRole("button", { name: "to cluster1" }).click();
+        await page.getByText("served by cluster1").waitFor();
+      }).finally(close);
+      expect(code).toBe(0);
+      expect(leftBy(pid)).toEqual([]);
+    },
+  );
 
   it("refuses an unknown option", async () => {
     expect((await runDemo(["--with", "hope"])).code).toBe(1);

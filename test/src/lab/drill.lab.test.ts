@@ -29,7 +29,7 @@ describeInLab("a drill of three nodes with placement", () => {
   beforeAll(async () => void (lab = await openWithReboots(joinedThree("auto"))));
   afterAll(() => lab.close());
 
-  it("fails when the node that takes over answers with errors", async () => {
+  it("fails when the node that takes over answers with errors", { tags: "soak" }, async () => {
     const path = "/etc/nginx/nginx.conf";
     lab.node("bravo").write([{ path, text: nginxConf().replace("listen 80;", "listen 80; return 502;") }]);
     const answer = await drill("alpha");
@@ -41,28 +41,32 @@ describeInLab("a drill of three nodes with placement", () => {
     });
   });
 
-  it("kills the daemon and starts it again", async () => {
+  it("kills the daemon and starts it again", { tags: "soak" }, async () => {
     expect(await drill("alpha", "web", "--kill-daemon")).toMatchObject(WITH_GAP);
     await lab.servedBy("alpha");
   });
 
-  it("measures the gap of a cut as users see it, although its command is killed", async () => {
-    const attempts = lab.askAlways(WEB);
-    const command = drill("alpha", "--cut-link");
-    await cutBegun();
-    lab.node("alpha").signal("--cut-link");
-    await command;
-    const answer = await drill("bravo", "--follow");
-    expect(answer).toMatchObject(WITH_GAP);
-    const times = attempts.filter(({ answeredBy }) => answeredBy !== undefined).map(({ doneMs }) => doneMs);
-    const seenMs = Math.max(...times.map((ms, index) => ms - (times[index - 1] ?? ms)));
-    process.stdout.write(`the lab's client saw a gap of ${Math.round(seenMs)} ms\n`);
-    expect(answer).toHaveProperty(
-      "measured.fault.gapMs",
-      expect.toSatisfy((ms: number) => Math.abs(ms - seenMs) < 500),
-    );
-    expect(await tables()).not.toContain("systole_drill");
-  });
+  it(
+    "measures the gap of a cut as users see it, although its command is killed",
+    { tags: "soak" },
+    async () => {
+      const attempts = lab.askAlways(WEB);
+      const command = drill("alpha", "--cut-link");
+      await cutBegun();
+      lab.node("alpha").signal("--cut-link");
+      await command;
+      const answer = await drill("bravo", "--follow");
+      expect(answer).toMatchObject(WITH_GAP);
+      const times = attempts.filter(({ answeredBy }) => answeredBy !== undefined).map(({ doneMs }) => doneMs);
+      const seenMs = Math.max(...times.map((ms, index) => ms - (times[index - 1] ?? ms)));
+      process.stdout.write(`the lab's client saw a gap of ${Math.round(seenMs)} ms\n`);
+      expect(answer).toHaveProperty(
+        "measured.fault.gapMs",
+        expect.toSatisfy((ms: number) => Math.abs(ms - seenMs) < 500),
+      );
+      expect(await tables()).not.toContain("systole_drill");
+    },
+  );
 
   it("leaves the end of a cut to the kernel, so that it ends without any process", async () => {
     void drill("alpha", "--cut-link", "--for", "10s");

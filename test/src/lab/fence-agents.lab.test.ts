@@ -1,4 +1,5 @@
 // Every agent in Debian's package fence-agents: the plugin understands how it describes itself.
+// @module-tag soak
 import fenceAgents from "@systole/fence-agents";
 import { existsSync, readdirSync } from "node:fs";
 import { beforeAll, expect, it } from "vitest";

@@ -1,6 +1,7 @@
 // examples/five-node with five real daemons, nginx and addresses. Groups move as its page says when two machines lose their power at once
 // and when they return, `systole explain` gives the reason on each node, and requests of operators take effect.
 // The nodes get the example's file, because that file is what is tested.
+// @module-tag soak
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";

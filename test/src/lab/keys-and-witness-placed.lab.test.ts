@@ -1,5 +1,6 @@
 // Clusters with placement get a witness by one command, while a client sends requests.
 // The files are written by hand, because a cluster of `init` has no shared key and is sealed from the start.
+// @module-tag soak
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { Attempt } from "../lab-kit/answer-log.js";
 import { interrupt, type LabWitness, resultOf, startWitness } from "../lab-kit/cluster-commands.js";

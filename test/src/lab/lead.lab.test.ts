@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { clusterKey } from "@systole/witness";
 import { expect, it, onTestFinished } from "vitest";
-import { codeOf } from "../lab-kit/page-steps.js";
+import { pageText } from "../lab-kit/page-steps.js";
 import { NodeProgram } from "./node-program.js";
 
 const SECRET = "the secret of the witness in this test";
@@ -111,7 +111,7 @@ it("never has two leaders that run and are not aborted, and raises the epoch wit
 });
 
 it("runs the example of docs/library.md, which says when its key is wrong", async () => {
-  const page = codeOf("docs/library.md");
+  const page = pageText("docs/library.md");
   const code = /```js\n([^]*?)```/.exec(page)?.[1] ?? "";
   const witness = new Witness();
   await witness.start();

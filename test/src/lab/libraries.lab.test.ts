@@ -1,4 +1,5 @@
 // What the manual imports can be installed as it says, outside the checkout and without a Systole.
+// @module-tag soak
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeAll, beforeEach, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-// Finds the packages of this checkout. scripts/tests/parts.mjs has them built once, before the tests that need them.
+// Finds the packages of this checkout. `npm run test:PART` builds them once, before the tests that need them.
 import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,4 +1,5 @@
 // The end of a service's main process is noticed without a monitor, whichever process that is by now.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { CLUSTER_ADDRESS } from "../lab-kit/cluster-files.js";
 import { haproxyFile, startBackEnd } from "../lab-kit/haproxy.js";

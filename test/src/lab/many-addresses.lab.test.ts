@@ -29,7 +29,7 @@ describeInLab("a thousand addresses", () => {
     { as: "a thousand groups", ...MIXED, asGroups: true, isPair: true },
   ])(
     "move as $as without a lost request or a cut connection, through a reload of the firewall",
-    SLOW,
+    { ...SLOW, tags: "soak" },
     async (options) => {
       const lab = await started(options);
       const rules = (name: "alpha" | "bravo"): Promise<string> =>
@@ -53,21 +53,25 @@ describeInLab("a thousand addresses", () => {
     },
   );
 
-  it("keep their connections when the new owner's daemon is replaced during the drain", SLOW, async () => {
-    // A new daemon must have started within it.
-    const lab = await started({ ...MIXED, deadMs: 10_000 });
-    const traffic = await lab.trafficDuring(async () => {
-      await lab.move();
-      await lab.hosts.systole("bravo", "restart-daemon");
-      const tables = (): Promise<string> => lab.node("bravo").host.must(["nft", "list", "tables"]);
-      await expect.poll(tables, { timeout: 20_000 }).toContain("_owned");
-      await pause(2000);
-    });
-    expect(traffic).toMatchObject({ lost: 0, cut: 0 });
-    expect(lab.hosts.logs(Infinity).match(TROUBLE)).toBeNull();
-  });
+  it(
+    "keep their connections when the new owner's daemon is replaced during the drain",
+    { ...SLOW, tags: "soak" },
+    async () => {
+      // A new daemon must have started within it.
+      const lab = await started({ ...MIXED, deadMs: 10_000 });
+      const traffic = await lab.trafficDuring(async () => {
+        await lab.move();
+        await lab.hosts.systole("bravo", "restart-daemon");
+        const tables = (): Promise<string> => lab.node("bravo").host.must(["nft", "list", "tables"]);
+        await expect.poll(tables, { timeout: 20_000 }).toContain("_owned");
+        await pause(2000);
+      });
+      expect(traffic).toMatchObject({ lost: 0, cut: 0 });
+      expect(lab.hosts.logs(Infinity).match(TROUBLE)).toBeNull();
+    },
+  );
 
-  it("all answer on the other node after the cable was pulled", SLOW, async () => {
+  it("all answer on the other node after the cable was pulled", { ...SLOW, tags: "soak" }, async () => {
     const lab = await started(MIXED);
     await lab.hosts.inject({ kind: "pull-cable", node: "alpha" });
     await lab.untilAnswers("bravo");
@@ -85,7 +89,7 @@ describeInLab("a thousand addresses", () => {
     expect(await leftAtTakeover(lab)).toBe(0);
   });
 
-  it("are removed by the kernel in time if the guard is killed too", SLOW, async () => {
+  it("are removed by the kernel in time if the guard is killed too", { ...SLOW, tags: "soak" }, async () => {
     const lab = await started(MIXED);
     const alpha = lab.node("alpha");
     alpha.freeze();
@@ -94,7 +98,7 @@ describeInLab("a thousand addresses", () => {
     expect(await leftAtTakeover(lab)).toBe(0);
   });
 
-  it("are restored when another program removes them all", SLOW, async () => {
+  it("are restored when another program removes them all", { ...SLOW, tags: "soak" }, async () => {
     const lab = await started(MIXED);
     const lines = lab.addresses.map(
       (one) => `address del ${one}/${one.includes(":") ? "64" : "16"} dev eth0\n`,

@@ -1,4 +1,5 @@
 // Three real daemons with as many groups as a cluster can have. The work for the groups must not keep a node from hearing its peers.
+// @module-tag soak
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { THREE } from "../lab-kit/machine-files.js";

@@ -1,6 +1,7 @@
 // Twenty real daemons with membership-swim: all learn which node is dead, which stands still and which is cut off, and the group of a dead
 // node moves.
 // The file is written by hand, because nineteen joins would take minutes.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";

@@ -1,4 +1,5 @@
 // The sockets of a running daemon follow another address of its machine. test/src/daemons/apply-settings.long.sim.test.ts has the protocol.
+// @module-tag soak
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { Lab } from "../lab-kit/lab.js";

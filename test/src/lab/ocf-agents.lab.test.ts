@@ -1,4 +1,5 @@
 // The unmodified agents of Debian's package resource-agents with their real programs: each starts, is monitored and stops on a lab host.
+// @module-tag soak
 import { existsSync, readdirSync } from "node:fs";
 import { NodeProcesses } from "@systole/core/node";
 import type { Processes, ProcessRequest, ProcessResult } from "@systole/core/ports";

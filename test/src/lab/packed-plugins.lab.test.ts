@@ -1,5 +1,6 @@
 // A packed plugin is added, upgraded and removed on three real daemons, and throws, hangs, spins, leaks and exits, while a client asks all the time. The
 // service stands behind the plugin's resource in its group, so a restart of that resource would lose requests.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Attempt } from "../lab-kit/answer-log.js";
 import { resultOf } from "../lab-kit/cluster-commands.js";

@@ -179,7 +179,7 @@ describeInLab("the page", () => {
   });
 });
 
-describeInLab("the page on a wall, after a night", () => {
+describeInLab("the page on a wall, after a night", { tags: "soak" }, () => {
   let night: Awaited<ReturnType<typeof openNight>>;
   beforeAll(async () => {
     night = await openNight();
@@ -235,7 +235,7 @@ describeInLab("the page on a wall, after a night", () => {
   });
 });
 
-describeInLab("the page with 250 groups", () => {
+describeInLab("the page with 250 groups", { tags: "soak" }, () => {
   const each = (line: (index: number) => string): string =>
     Array.from({ length: 250 }, (_, index) => `  ${line(index)}\n`).join("");
   const groups = each(

@@ -1,5 +1,6 @@
 // Problems that the random rounds cannot make: a frozen disk and an expired certificate. How long a mistake counts that only a start finds.
 // And that every way to ask shows the same list.
+// @module-tag soak
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,5 @@
 // Runs the README's cluster and its plugin on three nodes. test/src/systemd/readme.machine.test.ts types its commands.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { parse } from "yaml";
 import { describeInLab } from "../lab-kit/in-lab.js";

@@ -1,4 +1,5 @@
 // The example of a witness in a cloud, started as its README says, in both clouds at once.
+// @module-tag soak
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";

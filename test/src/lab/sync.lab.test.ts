@@ -129,19 +129,23 @@ describeInLab("equal files on three nodes", () => {
     await lab.until("another attempt", () => read("charlie", CONF).includes("gzip off"));
   });
 
-  it("copies and deletes many files, and a large one, while all nodes stay alive", async () => {
-    const before = THREE.map((name) => logOf(name).length);
-    await shell(
-      "alpha",
-      "cd /var/www; mkdir new; head -c 3000000 /dev/urandom >new/large; seq 300 | split -l1 - new/; mv new html",
-    );
-    await systole("alpha", "sync web");
-    const sum = "cat /var/www/html/new/* | sha256sum";
-    expect(await shell("charlie", sum)).toBe(await shell("alpha", sum));
-    lab.node("alpha").remove("/var/www/html/new");
-    await lab.until("the deletion", () => THREE.every((name) => !lab.node(name).has("/var/www/html/new")));
-    expect(THREE.map((name, index) => logOf(name).slice(before[index])).join()).not.toContain("to=dead");
-  });
+  it(
+    "copies and deletes many files, and a large one, while all nodes stay alive",
+    { tags: "soak" },
+    async () => {
+      const before = THREE.map((name) => logOf(name).length);
+      await shell(
+        "alpha",
+        "cd /var/www; mkdir new; head -c 3000000 /dev/urandom >new/large; seq 300 | split -l1 - new/; mv new html",
+      );
+      await systole("alpha", "sync web");
+      const sum = "cat /var/www/html/new/* | sha256sum";
+      expect(await shell("charlie", sum)).toBe(await shell("alpha", sum));
+      lab.node("alpha").remove("/var/www/html/new");
+      await lab.until("the deletion", () => THREE.every((name) => !lab.node(name).has("/var/www/html/new")));
+      expect(THREE.map((name, index) => logOf(name).slice(before[index])).join()).not.toContain("to=dead");
+    },
+  );
 
   afterAll(() => lab.close());
 });

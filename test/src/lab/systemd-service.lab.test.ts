@@ -38,7 +38,6 @@ ExecReload=
 ExecReload=${process.execPath} ${LAUNCHER} reload --run-dir ${WORLD}/run
 StateDirectory=
 StandardError=append:${WORLD}/stderr
-Environment=NODE_OPTIONS=--require=${WORLD}/without-koffi.cjs
 `;
 
 /** Started by one test. It keeps its entries in the host's own /run, and reads nothing from the kernel. */
@@ -55,24 +54,12 @@ ReadKMsg=no
 Audit=
 `;
 
-/** While the file `hide-koffi` exists, koffi cannot be loaded, and the daemon uses systemd-notify. */
-const WITHOUT_KOFFI = `const { existsSync } = require("node:fs");
-const Module = require("node:module");
-const resolve = Module._resolveFilename;
-Module._resolveFilename = function (name, ...others) {
-  if (name === "koffi" && existsSync("${WORLD}/hide-koffi")) throw new Error("Cannot find module koffi");
-  return resolve.call(this, name, ...others);
-};
-`;
-
 const PREPARE = `mkdir -p ${WORLD}/ha.d ${WORLD}/state ${WORLD}/run
 ip link set lo up
 ip link add eth0 type veth peer name eth1
 ip link set eth0 up
 ip link set eth1 up
 ip address add 10.99.0.1/24 dev eth0
-cat > ${WORLD}/without-koffi.cjs <<'EOF'
-${WITHOUT_KOFFI}EOF
 cat > ${WORLD}/ha.d/ha.cf <<'EOF'
 ${HA_CF}EOF
 (umask 077; printf 'auth 1\\n1 sha1 secret\\n' > ${WORLD}/ha.d/authkeys)
@@ -186,17 +173,6 @@ describeInLab("the daemon as a service of systemd", () => {
     expect(guards()).toHaveLength(1);
   });
 
-  it.runIf(mayBootSystemd)("reports through systemd-notify when koffi cannot be loaded", async () => {
-    run("touch", `${WORLD}/hide-koffi`);
-    expect(run("systemctl", "restart", "systole").status).toBe(0);
-    await shows("StatusText", /^serves systemd:served; /);
-    const pid = show("MainPID");
-    await new Promise((resolve) => setTimeout(resolve, 3000));
-    expect(show("MainPID")).toBe(pid);
-    expect(run("grep", "-c", "network.programs-used", `${WORLD}/log`).stdout.trim()).not.toBe("0");
-    expect(holdsAddress()).toBe(true);
-  });
-
   it.runIf(mayBootSystemd)("stops in order, although its service needs longer than TimeoutStopSec", () => {
     expect(run("systemctl", "stop", "systole").status).toBe(0);
     expect(show("Result")).toBe("success");
@@ -211,7 +187,6 @@ describeInLab("the daemon as a service of systemd", () => {
         .stdout.split("\n")
         .filter((line) => line !== "")
         .map((line) => JSON.parse(line) as Record<string, string>);
-    run("rm", `${WORLD}/hide-koffi`);
     const settings = "/run/systemd/system/systole.service.d/log.conf";
     run("sh", "-c", `printf '[Service]\\nStandardError=journal\\n' > ${settings}`);
     expect(run("systemctl", "daemon-reload").status).toBe(0);

@@ -1,5 +1,6 @@
 // The example's systole.yaml as the only configuration besides its key: two real daemons serve the address and nginx, and the second one
 // takes over when the first is stopped.
+// @module-tag soak
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, it } from "vitest";

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { NodeName } from "../lab-kit/cluster-files.js";
 import { describeInLab, PATIENCE_MS } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
-import { codeOf } from "../lab-kit/page-steps.js";
+import { pageText } from "../lab-kit/page-steps.js";
 import { openPair } from "../lab-kit/pair.js";
 import { waitFor } from "../lab-kit/wait.js";
 import {
@@ -23,7 +23,7 @@ const BLOCK = /<!-- (in|on|file) (.+) -->\n\n```\w+\n([\s\S]*?)```/g;
 
 /** The steps of a documentation page, in its order; blocks without a marker are not steps. */
 function stepsOfPage(name: string): readonly PageStep[] {
-  const page = codeOf(`docs/${name}`);
+  const page = pageText(`docs/${name}`);
   return [...page.matchAll(BLOCK)].flatMap(([, marker, where = "", text = ""]): readonly PageStep[] => {
     if (marker === "file") return [{ kind: "file", path: where, text }];
     return text

@@ -123,7 +123,7 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
   });
 });
 
-describeInLab("clients that wait on ports that they have used before", () => {
+describeInLab("clients that wait on ports that they have used before", { tags: "soak" }, () => {
   beforeAll(async () => {
     await openThreeNodes();
     for (const { host } of lab.nodes) await nft(host, `${STATEFUL}; ${REDIRECT}`);

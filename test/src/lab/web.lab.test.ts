@@ -136,7 +136,7 @@ describeInLab("systole web", () => {
   });
 });
 
-describeInLab("systole web on a cluster with copies", () => {
+describeInLab("systole web on a cluster with copies", { tags: "soak" }, () => {
   const apply = `groups: { db: { resources: [store], clone: { max: 2 }, promotable: {} } }
 resources: { store: { agent: "ocf:pacemaker:Stateful", monitor: { every: 1s } } }
 `;

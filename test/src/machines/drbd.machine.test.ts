@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { Host } from "../lab-kit/host.js";
 import { documented } from "../lab-kit/page-steps.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
+import { soakUnless } from "../soak.js";
 import { bootMachine, type VirtualMachine } from "./virtual-machine.js";
 
 const SYSTOLE = `${process.execPath} ${LAUNCHER}`;
@@ -133,58 +134,63 @@ afterEach(async ({ task }) => {
     process.stderr.write(`${name}\n${await on(name, "dmesg | tail -40; tail -60 /var/log/systole")}`);
 });
 
-describe.each<{ readonly names: readonly Name[] }>([
-  { names: ["alpha", "bravo"] },
-  { names: ["alpha", "bravo", "charlie"] },
-])("DRBD with ext4 on $names.length nodes", ({ names }) => {
-  beforeAll(() => open(names));
-  afterAll(close);
+for (const names of [
+  ["alpha", "bravo"],
+  ["alpha", "bravo", "charlie"],
+] as const)
+  describe(`DRBD with ext4 on ${names.length} nodes`, soakUnless(names.length === 2), () => {
+    beforeAll(() => open(names));
+    afterAll(close);
 
-  it("is promoted and mounted on one node", async () => {
-    await Promise.all(names.map(startDaemon));
-    await findPrimary();
-    expect(await write("first")).toBe(rows);
-  });
+    it("is promoted and mounted on one node", async () => {
+      await Promise.all(names.map(startDaemon));
+      await findPrimary();
+      expect(await write("first")).toBe(rows);
+    });
 
-  it("switches over", async () => {
-    await on(primary, `${SYSTOLE} move files ${secondary()} && ${SYSTOLE} clear files`);
-    primary = secondary();
-    await healed();
-    expect(await write("switched")).toBe(rows);
-  });
+    it("switches over", { tags: "soak" }, async () => {
+      await on(primary, `${SYSTOLE} move files ${secondary()} && ${SYSTOLE} clear files`);
+      primary = secondary();
+      await healed();
+      expect(await write("switched")).toBe(rows);
+    });
 
-  it("is mounted again after it was unmounted by hand", async () => {
-    await on(primary, "umount /srv");
-    await healed();
-    expect(await write("recovered")).toBe(rows);
-  });
+    it("is mounted again after it was unmounted by hand", { tags: "soak" }, async () => {
+      await on(primary, "umount /srv");
+      await healed();
+      expect(await write("recovered")).toBe(rows);
+    });
 
-  it("is promoted on the other node when the machine is lost, which the handler bans until it has caught up", async () => {
-    const lost = primary;
-    primary = secondary();
-    await machines.get(lost)?.cutPower();
-    machines.delete(lost);
-    await expect.poll(() => on(primary, "cat /var/log/systole"), PATIENCE).toContain("fence.");
-    await on(primary, `${SYSTOLE} fence confirm ${lost} --yes`);
-    await until(primary, ALONE);
-    expect(await bans(primary)).toEqual([lost]);
-    expect(await write("alone")).toBe(rows);
-    await boot(lost);
-    await startDaemon(lost);
-    await healed();
-  });
+    it("is promoted on the other node when the machine is lost, which the handler bans", async () => {
+      const lost = primary;
+      primary = secondary();
+      await machines.get(lost)?.cutPower();
+      machines.delete(lost);
+      await expect.poll(() => on(primary, "cat /var/log/systole"), PATIENCE).toContain("fence.");
+      await on(primary, `${SYSTOLE} fence confirm ${lost} --yes`);
+      await until(primary, ALONE);
+      expect(await bans(primary)).toEqual([lost]);
+      expect(await write("alone")).toBe(rows);
+    });
 
-  it("is not promoted on a node that has missed writes", async () => {
-    const rules = "ip rule add dport 7789 table 7 && ip rule add sport 7789 table 7";
-    await on(primary, `ip route add blackhole 192.0.2.0/24 table 7 && ${rules}`);
-    await until(primary, ALONE);
-    expect(await write("unreplicated")).toBe(rows);
-    expect(await bans(secondary())).toEqual([secondary()]);
-    await on(primary, `${SYSTOLE} node standby ${primary} || :`);
-    await until(primary, /^$/);
-    expect(await stateOf(secondary())).toContain("Secondary/Unknown");
-    await on(primary, `ip route flush table 7; ${SYSTOLE} node online ${primary}`);
-    await findPrimary();
-    expect(await write("last")).toBe(rows);
+    it("ends the ban when that machine has caught up", { tags: "soak" }, async () => {
+      await boot(secondary());
+      await startDaemon(secondary());
+      await healed();
+      expect(await write("together")).toBe(rows);
+    });
+
+    it("is not promoted on a node that has missed writes", { tags: "soak" }, async () => {
+      const rules = "ip rule add dport 7789 table 7 && ip rule add sport 7789 table 7";
+      await on(primary, `ip route add blackhole 192.0.2.0/24 table 7 && ${rules}`);
+      await until(primary, ALONE);
+      expect(await write("unreplicated")).toBe(rows);
+      expect(await bans(secondary())).toEqual([secondary()]);
+      await on(primary, `${SYSTOLE} node standby ${primary} || :`);
+      await until(primary, /^$/);
+      expect(await stateOf(secondary())).toContain("Secondary/Unknown");
+      await on(primary, `ip route flush table 7; ${SYSTOLE} node online ${primary}`);
+      await findPrimary();
+      expect(await write("last")).toBe(rows);
+    });
   });
-});

@@ -1,6 +1,7 @@
 // A machine in qemu with Debian's kernel, which scripts/prepare-machines.sh provides. It has the files of this machine, and forgets all that it
 // writes, except on its disks /dev/vda and so on. All machines of one lab host share a network, which has no way out.
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { childrenOf, sendSignal, type Host } from "../lab-kit/host.js";
@@ -31,10 +32,20 @@ export interface VirtualMachine {
   isOff(): boolean;
 }
 
-/** The processor is emulated, because build servers are virtual machines themselves. */
 function qemuCommand({ number, disks, consoleLog, reachesHost }: MachineOptions): readonly string[] {
+  const accelerator = readFileSync(`${CACHE}/accelerator`, "utf8").trim();
   return [
-    ["qemu-system-x86_64", "-accel", "tcg", "-m", "1024", "-nodefaults", "-display", "none", "-no-reboot"],
+    [
+      "qemu-system-x86_64",
+      "-accel",
+      accelerator,
+      "-m",
+      "1024",
+      "-nodefaults",
+      "-display",
+      "none",
+      "-no-reboot",
+    ],
     ["-kernel", `${CACHE}/kernel`, "-initrd", `${CACHE}/initrd`, "-serial", `file:${consoleLog}`],
     ["-append", "console=ttyS0 quiet mitigations=off panic=-1"],
     ["-virtfs", "local,path=/,mount_tag=root,security_model=none,readonly=on,multidevs=remap"],

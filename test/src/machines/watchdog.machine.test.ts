@@ -8,6 +8,7 @@ import { Host } from "../lab-kit/host.js";
 import { documented } from "../lab-kit/page-steps.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
 import { pause } from "../lab-kit/wait.js";
+import { soakUnless } from "../soak.js";
 import { bootMachine, HOST_ADDRESS, SBD, type VirtualMachine } from "./virtual-machine.js";
 
 const SYSTOLE = `${process.execPath} ${LAUNCHER}`;
@@ -178,81 +179,90 @@ async function cut(name: Name, verb: "replace" | "del" = "replace"): Promise<voi
   ]);
 }
 
-describe.each([
+for (const { kind, fencing } of [
   { kind: "a witness", fencing: WITNESS },
   { kind: "a disk of SBD", fencing: SHARED_DISK },
-])("two guests with softdog and $kind", ({ fencing }) => {
-  beforeAll(() => open(fencing));
-  afterAll(close);
+])
+  describe(`two guests with softdog and ${kind}`, soakUnless(fencing === SHARED_DISK), () => {
+    beforeAll(() => open(fencing));
+    afterAll(close);
 
-  it("begin to write on one node", async () => {
-    await healed();
-    expect(rows.every(({ name }) => name === writer())).toBe(true);
-  });
+    it("begin to write on one node", async () => {
+      await healed();
+      expect(rows.every(({ name }) => name === writer())).toBe(true);
+    });
 
-  if (fencing === WITNESS)
-    it("survive a cut, without a reset", async () => {
-      const first = writer();
-      expect(await takeover(cut)).toBe(false);
-      await cut(first, "del");
+    if (fencing === WITNESS)
+      it("survive a cut, without a reset", { tags: "soak" }, async () => {
+        const first = writer();
+        expect(await takeover(cut)).toBe(false);
+        await cut(first, "del");
+        await healed();
+      });
+
+    if (fencing === SHARED_DISK)
+      it("survive a cut, by a message that Debian's sbd can read", { tags: "soak" }, async () => {
+        const first = writer();
+        await cut(first);
+        await expect.poll(() => machine(other(first)).isOff(), PATIENCE).toBe(true);
+        expect(await machine(first).must(`${SBD} -d /dev/vdb list`)).toContain(
+          `${other(first)}\treset\t${first}`,
+        );
+        await cut(first, "del");
+        await healed();
+        expect(writer()).toBe(first);
+      });
+
+    it("survive a frozen daemon", async () => {
+      expect(await takeover((name) => machine(name).must(`kill -STOP ${DAEMON}`))).toBe(true);
+    });
+
+    it("take the machine back that was reset", { tags: "soak" }, async () => {
+      await healed();
+      expect(NAMES.filter((name) => machine(name).isOff())).toEqual([]);
+    });
+
+    it("survive a frozen disk, on which the stop hangs", { tags: "soak" }, async () => {
+      const freeze = (name: Name) =>
+        machine(name).must(`fsfreeze --freeze /srv && (${SYSTOLE} standby >/dev/null 2>&1 &)`);
+      expect(await takeover(freeze)).toBe(true);
       await healed();
     });
 
-  if (fencing === SHARED_DISK)
-    it("survive a cut, by a message that Debian's sbd can read", async () => {
-      const first = writer();
-      await cut(first);
-      await expect.poll(() => machine(other(first)).isOff(), PATIENCE).toBe(true);
-      expect(await machine(first).must(`${SBD} -d /dev/vdb list`)).toContain(
-        `${other(first)}\treset\t${first}`,
-      );
-      await cut(first, "del");
-      await healed();
-      expect(writer()).toBe(first);
+    if (fencing === SHARED_DISK)
+      it("obey a message of Debian's sbd", { tags: "soak" }, async () => {
+        expect(
+          await takeover((name) => machine(other(name)).must(`${SBD} -d /dev/vdb message ${name} reset`)),
+        ).toBe(true);
+        await healed();
+      });
+
+    it("stay up after an orderly stop", { tags: "soak" }, async () => {
+      await Promise.all(NAMES.map((name) => machine(name).must(`${SYSTOLE} stop`)));
+      await pause(2 * TIMEOUT_MS);
+      expect(NAMES.filter((name) => machine(name).isOff())).toEqual([]);
+      await machine("alpha").must("blockdev --flushbufs /dev/vda && e2fsck -fn /dev/vda");
     });
-
-  it("survive a frozen daemon", async () => {
-    expect(await takeover((name) => machine(name).must(`kill -STOP ${DAEMON}`))).toBe(true);
-    await healed();
   });
-
-  it("survive a frozen disk, on which the stop hangs", async () => {
-    const freeze = (name: Name) =>
-      machine(name).must(`fsfreeze --freeze /srv && (${SYSTOLE} standby >/dev/null 2>&1 &)`);
-    expect(await takeover(freeze)).toBe(true);
-    await healed();
-  });
-
-  if (fencing === SHARED_DISK)
-    it("obey a message of Debian's sbd", async () => {
-      expect(
-        await takeover((name) => machine(other(name)).must(`${SBD} -d /dev/vdb message ${name} reset`)),
-      ).toBe(true);
-      await healed();
-    });
-
-  it("stay up after an orderly stop", async () => {
-    await Promise.all(NAMES.map((name) => machine(name).must(`${SYSTOLE} stop`)));
-    await pause(2 * TIMEOUT_MS);
-    expect(NAMES.filter((name) => machine(name).isOff())).toEqual([]);
-    await machine("alpha").must("blockdev --flushbufs /dev/vda && e2fsck -fn /dev/vda");
-  });
-});
 
 // An emulated processor needs half a minute to start a daemon.
 describe("a guest with a long deadtime", () => {
   beforeAll(() => open(SHARED_DISK.replace(`${TIMEOUT_MS}ms`, "90s"), 90));
   afterAll(close);
 
-  it("writes on when its daemon is killed, and the next one takes the watchdog over", async () => {
-    await healed();
-    const first = writer();
-    await machine(first).must(`kill -9 ${DAEMON}; sleep 2`);
-    await startDaemon(first);
-    await pause(100_000);
-    expect([machine(first).isOff(), rows.every(({ name }) => name === first)]).toEqual([false, true]);
-    expect(await machine(first).must("cat /var/log/systole")).toMatch(
-      /daemon\.continues[^]*watchdog\.opened/,
-    );
-  });
+  it(
+    "writes on when its daemon is killed, and the next one takes the watchdog over",
+    { tags: "soak" },
+    async () => {
+      await healed();
+      const first = writer();
+      await machine(first).must(`kill -9 ${DAEMON}; sleep 2`);
+      await startDaemon(first);
+      await pause(100_000);
+      expect([machine(first).isOff(), rows.every(({ name }) => name === first)]).toEqual([false, true]);
+      expect(await machine(first).must("cat /var/log/systole")).toMatch(
+        /daemon\.continues[^]*watchdog\.opened/,
+      );
+    },
+  );
 });

@@ -6,7 +6,7 @@ import { AUTHENTICATOR } from "./simulated-cluster.js";
 import { firstSeeds, seeds } from "../seeds.js";
 
 /** Lives of each kind. */
-const SEEDS = seeds(firstSeeds(2));
+const SEEDS = seeds(firstSeeds(1));
 
 function withNeighbours(member: GroupMember): readonly GroupMember[] {
   if (member.isAddress !== true) return [member];

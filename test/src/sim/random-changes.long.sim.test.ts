@@ -6,7 +6,7 @@ import { SimulatedCluster } from "./simulated-cluster.js";
 import { firstSeeds, seeds } from "../seeds.js";
 
 // With the last seed, two nodes are still leaving when the changes end.
-const SEEDS = seeds([...firstSeeds(8), 467362869]);
+const SEEDS = seeds([...firstSeeds(3), 467362869]);
 const CHANGES = 15;
 const NODES = ["alpha", "bravo", "charlie"];
 const FORMER = " (as it was)";

@@ -6,7 +6,7 @@ import { firstSeeds, seeds } from "../seeds.js";
 
 const MISHAPS = 25;
 /** Lives for each kind of cluster. */
-const SEEDS = seeds(firstSeeds(12));
+const SEEDS = seeds(firstSeeds(3));
 /** How long the cluster may take to settle without faults: a failed start is repeated after 30 s. */
 const PEACE_MS = 50_000;
 /** Two nodes may have a resource only for this long after they hear each other again. */

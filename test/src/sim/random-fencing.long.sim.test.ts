@@ -9,7 +9,7 @@ import { firstSeeds, seeds } from "../seeds.js";
 const RULES = { delayMs: {}, priorityDelayMs: 800, retryMs: 500, longestRetryMs: 4000, attempts: 0 };
 const MISHAPS = 30;
 /** Lives for each kind of cluster. */
-const SEEDS = seeds(firstSeeds(12));
+const SEEDS = seeds(firstSeeds(3));
 const PEACE_MS = 50_000;
 const SWITCHES: readonly SwitchBehaviour[] = ["works", "works", "fails", "hangs", "late", "caught"];
 

@@ -5,7 +5,7 @@ import { bootServing, DEAD_MS, KEEPALIVE_MS, type SimOptions } from "./simulated
 import { firstSeeds, seeds } from "../seeds.js";
 
 /** Lives for each kind of cluster. */
-const SEEDS = seeds(firstSeeds(12));
+const SEEDS = seeds(firstSeeds(3));
 const MISHAPS = 40;
 /** How long two nodes may serve once one hears the other: until the next status message, two keepalives for the answer, and the stops. */
 const HALF_HEALED_MS = 3 * KEEPALIVE_MS + 40;

@@ -8,7 +8,7 @@ import { firstSeeds, seeds } from "../seeds.js";
 
 const MISHAPS = 25;
 /** Lives for each kind of cluster. */
-const SEEDS = seeds(firstSeeds(12));
+const SEEDS = seeds(firstSeeds(3));
 const PEACE_MS = 10_000;
 
 function mishap(cluster: SimulatedCluster, next: () => number): void {

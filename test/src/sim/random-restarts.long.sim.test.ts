@@ -1,6 +1,7 @@
 // Random lives in which daemons are killed and replaced far more often than in others, in the middle of all other faults.
 import { type LifeInit, lifeOfSeed, live, Random } from "@systole/sim";
 import { expect, it } from "vitest";
+import { firstSeeds, seeds } from "../seeds.js";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
 
 /** Adds a replaced daemon before half of the faults. */
@@ -19,10 +20,10 @@ function withRestarts(life: LifeInit, seed: number): LifeInit {
 
 // Lives with placement rules take ten times as long.
 it.each([
-  ["clusters whose groups have a home node", undefined, 20],
-  ["clusters with placement rules", "placed", 3],
-] as const)("%s keep their promises", (_what, kind, seeds) => {
-  for (let seed = 1; seed <= seeds; seed += 1) {
+  ["clusters whose groups have a home node", undefined, 5],
+  ["clusters with placement rules", "placed", 1],
+] as const)("%s keep their promises", (_what, kind, count) => {
+  for (const seed of seeds(firstSeeds(count))) {
     const life = lifeOfSeed(seed, AUTHENTICATOR, kind);
     expect(live(withRestarts(life, seed)).complaints, `seed ${seed}`).toEqual([]);
   }

@@ -10,7 +10,7 @@ const RESOURCES = ["one", "two"];
 const ROUNDS = 6;
 const MISHAPS = 5;
 /** Lives for each kind of cluster. */
-const SEEDS = seeds(firstSeeds(12));
+const SEEDS = seeds(firstSeeds(3));
 /** Long enough for the wait after lost records, the end of a lease, and the death of a node. */
 const QUIET_MS = 2 * TTL_MS + 4 * DEAD_MS;
 

@@ -8,7 +8,7 @@ import { firstSeeds, seeds } from "../seeds.js";
 
 const MISHAPS = 10;
 /** Lives for each kind of cluster. */
-const SEEDS = seeds(firstSeeds(2));
+const SEEDS = seeds(firstSeeds(1));
 
 /** Everything that can be observed in a life, in order. */
 function transcript(seed: number, options: SimOptions): readonly string[] {

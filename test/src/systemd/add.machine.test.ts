@@ -1,4 +1,5 @@
 // A running cluster gets further units, by `systole add` and by `systole apply`. Debian has enabled and started them on every machine.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { PATIENCE } from "./pair.js";

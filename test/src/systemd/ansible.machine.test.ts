@@ -1,4 +1,5 @@
 // The playbook of docs/guides/ansible.md, run by Debian's Ansible over ssh.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
 import { bootThree, explainFailures, type Three } from "./guide.js";

@@ -1,4 +1,5 @@
 // Services of which Systole knows nothing, each with a changed configuration and its own client, through `init`, `join`, a move and a loss of power.
+// @module-tag soak
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { PATIENCE, statusOf } from "./pair.js";
 import { type Machine, Site } from "./site.js";

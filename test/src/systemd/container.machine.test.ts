@@ -1,4 +1,5 @@
 // The container image, built and run by the commands of docs/container.md. Each container has the network of a machine whose nginx always runs.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
 import type { CommandResult } from "../lab-kit/host.js";

@@ -1,4 +1,5 @@
 // docs/guides/certbot.md, with Let's Encrypt's test server pebble, which runs on bravo.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Guide } from "./guide.js";
 import { PATIENCE, runsOn } from "./pair.js";

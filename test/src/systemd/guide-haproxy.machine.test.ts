@@ -1,4 +1,5 @@
 // docs/guides/haproxy.md, and on its cluster replace-a-machine.md and backup.md.
+// @module-tag soak
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DOWNLOAD_BYTES } from "../lab-kit/lasting-connections.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";

@@ -1,4 +1,5 @@
 // docs/guides/kubernetes-api.md. The machines cannot run containers, so kubeadm only writes its files, and systemd runs etcd and the API servers.
+// @module-tag soak
 import { existsSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { parse } from "yaml";

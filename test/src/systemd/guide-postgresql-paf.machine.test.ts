@@ -1,4 +1,5 @@
 // docs/guides/postgresql-paf.md. The fence agent is Debian's; the ipmitool that it runs asks the site, which cuts the power of the machine.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { type Machine, Site } from "./site.js";

@@ -1,4 +1,5 @@
 // docs/guides/postgresql.md.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
 import { Site } from "./site.js";

@@ -1,5 +1,6 @@
 // docs/guides/two-guests.md. These machines share the kernel of the host, so their watchdogs are stand-ins that cut the power. The kernel's own
 // watchdog is tested in test/src/machines.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { STAND_IN, WatchdogStandIn } from "../lab-kit/watchdog-stand-in.js";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";

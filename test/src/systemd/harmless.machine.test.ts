@@ -1,4 +1,5 @@
 // Rounds of harmless disturbances. While the service and its node are healthy, no client loses a request and no node is fenced.
+// @module-tag soak
 import { expect, it, onTestFinished } from "vitest";
 import type { StatusDocument } from "../lab-kit/daemon-status.js";
 import { Dice } from "../lab-kit/dice.js";

@@ -1,4 +1,5 @@
 // Each package on a new machine: it is installed, serves an address, and is removed.
+// @module-tag soak
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
 import { builtPackage } from "../lab/linux-package.js";

@@ -1,4 +1,5 @@
 // `init` and `join` on machines where Debian's unit runs PostgreSQL.
+// @module-tag soak
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { type Machine, Site } from "./site.js";
 import { ADDRESS, healthy } from "./web-cluster.js";

@@ -1,4 +1,5 @@
 // The built-in agents run nginx and HAProxy as the units of their packages, so that the habits and tools of operators work.
+// @module-tag soak
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { LastingConnections } from "../lab-kit/lasting-connections.js";
 import { monotonicMs, pause } from "../lab-kit/wait.js";

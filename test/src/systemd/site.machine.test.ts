@@ -1,4 +1,5 @@
 // The machines of the lab are what the other tests take them for.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Site, type Machine } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";

@@ -1,4 +1,5 @@
 // A cluster of two, on machines without Node.js, and then its upgrades and reboots in front of visitors.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { builtPackage } from "../lab/linux-package.js";
 import { Site } from "./site.js";

@@ -1,4 +1,5 @@
 // `systole web enable` as docs/page.md describes it, in a cluster that `init` and `join` have made. The tests build on each other.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
 import { bootThree, explainFailures, type Three } from "./guide.js";

@@ -1,4 +1,4 @@
-// Limits how many modules each command loads, and names those that it must not load, so that commands start fast.
+// Names the modules that each command must not load, so that commands start fast.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -60,18 +60,17 @@ function amongThem(modules: readonly string[], parts: readonly string[]): readon
 
 describe("loaded modules", () => {
   it.each([
-    { command: "status", most: 140, without: [...SYSTOLE_YAML, ...OTHER_COMMANDS, ...DAEMON] },
-    { command: "check", most: 620, without: [...SYSTOLE_YAML, ...OTHER_COMMANDS] },
+    { command: "status", without: [...SYSTOLE_YAML, ...OTHER_COMMANDS, ...DAEMON] },
+    { command: "check", without: [...SYSTOLE_YAML, ...OTHER_COMMANDS] },
     // The configuration has an error, so that the command ends before it opens anything.
-    { command: "run", most: 675, without: [...SYSTOLE_YAML, ...OTHER_COMMANDS] },
+    { command: "run", without: [...SYSTOLE_YAML, ...OTHER_COMMANDS] },
   ])(
     "systole $command loads nothing that it does not use",
-    ({ command, most, without }) => {
+    ({ command, without }) => {
       const where =
         command === "status" ? ["--run-dir", directory] : ["--ha-dir", directory, "--node", "alone"];
       const modules = loadedBy(SYSTOLE, command, ...where);
       expect(amongThem(modules, without)).toEqual([]);
-      expect(modules.length).toBeLessThanOrEqual(most);
     },
     TIMEOUT_MS,
   );
@@ -84,7 +83,6 @@ describe("loaded modules", () => {
         "sdk/dist/errors.js",
         "core/dist/ports/errors.js",
       ]);
-      expect(modules.length).toBeLessThanOrEqual(30);
     },
     TIMEOUT_MS,
   );

@@ -59,18 +59,22 @@ function faults(): void {
     await lab.systole(node, "clear", "web");
   });
 
-  it("is missed but not needed while both nodes run, and goes on from its state", async () => {
-    const before = holders.now();
-    arbiter.isDown = true;
-    const isMissed = async (): Promise<boolean | undefined> =>
-      (await lab.status("alpha"))?.nodes.some(({ name, state }) => name === "arbiter" && state === "dead");
-    await lab.until("the arbiter to be missed", isMissed);
-    expect((await lab.status("alpha"))?.alerts?.map(({ name }) => name)).toEqual(["arbiter-silent"]);
-    await arbiter.restart();
-    arbiter.isDown = false;
-    await healthy();
-    expect(holders.now()).toEqual(before);
-  });
+  it(
+    "is missed but not needed while both nodes run, and goes on from its state",
+    { tags: "soak" },
+    async () => {
+      const before = holders.now();
+      arbiter.isDown = true;
+      const isMissed = async (): Promise<boolean | undefined> =>
+        (await lab.status("alpha"))?.nodes.some(({ name, state }) => name === "arbiter" && state === "dead");
+      await lab.until("the arbiter to be missed", isMissed);
+      expect((await lab.status("alpha"))?.alerts?.map(({ name }) => name)).toEqual(["arbiter-silent"]);
+      await arbiter.restart();
+      arbiter.isDown = false;
+      await healthy();
+      expect(holders.now()).toEqual(before);
+    },
+  );
 }
 
 describe("on Lambda", { timeout: 180_000 }, () => {
@@ -78,7 +82,7 @@ describe("on Lambda", { timeout: 180_000 }, () => {
   faults();
 });
 
-describe("beside a witness", { timeout: 180_000 }, () => {
+describe("beside a witness", { timeout: 180_000, tags: "soak" }, () => {
   open("lambda", async () => {
     const { url, key } = await startWitness(lab, 10);
     const added = await resultOf(lab.node("alpha"), ["witness", "add", url, "--cluster", "shop"], key);
@@ -105,7 +109,7 @@ describe.runIf(hasWorkerd)("on Workers", { timeout: 300_000 }, () => {
   open("workers");
   faults();
 
-  it("needs no deployment for other groups, timings and keys", async () => {
+  it("needs no deployment for other groups, timings and keys", { tags: "soak" }, async () => {
     editConfiguration(
       lab.node("bravo"),
       `groups: { web: { resources: [${WEB}] }, mail: { resources: [10.10.180.77/24] } }`,
@@ -123,7 +127,7 @@ describe.runIf(hasWorkerd)("on Workers", { timeout: 300_000 }, () => {
     await healthy();
   });
 
-  it("is passed over by commands for all nodes", async () => {
+  it("is passed over by commands for all nodes", { tags: "soak" }, async () => {
     await lab.systole("alpha", "restart-daemon");
     await lab.systole("alpha", "update", "--", "true");
     const { stdout } = await lab.run("alpha", "doctor", "--json");
@@ -132,13 +136,13 @@ describe.runIf(hasWorkerd)("on Workers", { timeout: 300_000 }, () => {
     await healthy();
   });
 
-  it("takes part in a simulation", async () => {
+  it("takes part in a simulation", { tags: "soak" }, async () => {
     const printed = await lab.systole("alpha", "simulate", "--cut", "alpha,bravo", "--json");
     const { acts } = JSON.parse(printed) as { acts: { groups: { servedBy: string[]; twiceMs: number }[] }[] };
     expect(acts[0]?.groups[0]).toMatchObject({ twiceMs: 0, servedBy: [expect.any(String)] });
   });
 
-  it("hears a machine that joins later, and can be deleted", async () => {
+  it("hears a machine that joins later, and can be deleted", { tags: "soak" }, async () => {
     await joinCluster(lab, "charlie", "bravo");
     await healthy(lab.names);
     expect(await lab.systole("charlie", "node", "delete", "arbiter")).toContain("delete the function");

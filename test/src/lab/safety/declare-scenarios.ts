@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { NODE_NAMES } from "../../lab-kit/cluster-files.js";
 import { describeInLab } from "../../lab-kit/in-lab.js";
 import { labAbility } from "../../lab-kit/requirements.js";
+import { soakUnless } from "../../soak.js";
 import type { Promised, RowResult, Scenario } from "./row.js";
 import { runScenario } from "./run-scenario.js";
 import { SET_UPS, type SetUpId } from "./set-up.js";
@@ -17,18 +18,19 @@ const hasUsers = labAbility().kind === "root" || process.env.CI === "true";
 
 const OF_SYSTOLE = SET_UPS.filter(({ implementation }) => implementation === "systole");
 
-/** `only`: the set-ups for this file, when another file has the rest. */
+/** `isVerified` chooses the tests that `npm run verify` runs. */
 export function declareScenarios(
   title: string,
   scenarios: readonly Scenario[],
-  only: readonly SetUpId[] = OF_SYSTOLE.map(({ id }) => id),
+  isVerified: (scenario: string, setUp: SetUpId) => boolean,
 ): void {
   describeInLab(title, () => {
     for (const scenario of scenarios) {
       const titles = scenario.rows.map((row) => row.title).join("; ");
-      for (const setUp of OF_SYSTOLE.filter(({ id }) => only.includes(id) && scenario.setUps.includes(id))) {
+      for (const setUp of OF_SYSTOLE.filter(({ id }) => scenario.setUps.includes(id))) {
         it.skipIf(scenario.needsRealRoot === true && !hasUsers)(
           `${scenario.id}: ${titles} (${setUp.title})`,
+          soakUnless(isVerified(scenario.id, setUp.id)),
           async () => {
             const broken: string[] = [];
             await runScenario(scenario, setUp, RUN, (result, row, lab) => {

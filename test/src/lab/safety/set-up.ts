@@ -68,7 +68,7 @@ const RIG_PACKAGE: readonly ViewFile[] = [
       version: "0.1.0",
       type: "module",
       exports: "./index.js",
-      peerDependencies: { "@systole/sdk": "^0.1.0" },
+      peerDependencies: { "@systole/sdk": "^1.0.0" },
     }),
   },
   { path: `${RIG_DIRECTORY}/index.js`, text: `export { default } from ${JSON.stringify(RIG)};\n` },

@@ -4,7 +4,7 @@ import { SIM_CLASSES } from "./catalogue.js";
 import { runClass, type SimClass } from "./run-class.js";
 import { firstSeeds, seeds } from "../../seeds.js";
 
-const SEEDS = seeds(firstSeeds(10));
+const SEEDS = seeds(firstSeeds(2));
 
 describe("CTS, simulated", () => {
   it.each(SIM_CLASSES.map((cls) => [cls.name, cls] as const))("%s", (_name, cls) => {

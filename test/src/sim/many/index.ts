@@ -1,4 +1,4 @@
-// `npm run sim`: runs many simulated lives on all cores, shrinks and prints those that fail, and compares the others with recorded ones.
+// `npm run sim`: runs many simulated lives on all cores, and shrinks and prints those that fail.
 import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
@@ -11,9 +11,8 @@ import { forecastLife } from "../forecast/life.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
 import { withSpanCheck } from "../span-check.js";
 import { type Asked, type LifeKind, type LivedSeed, livedByDaemons } from "./lived-seed.js";
-import { compareLives, type LivedDecisions, recordLives } from "./recorded-lives.js";
 
-const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--threads N] [--init | --mixed | --placed | --watchdog | --agreement | --forecast | --daemons] [--coverage [--json FILE]] [--record]
+const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--threads N] [--init | --mixed | --placed | --watchdog | --agreement | --forecast | --daemons] [--coverage [--json FILE]] [--decisions FILE]
   --seeds N    number of simulated lives (default 1000)
   --from SEED  seed of the first life; each further life has the next number (default 1)
   --threads N  number of lives at a time (default: one for each core)
@@ -26,7 +25,7 @@ const USAGE = `Usage: npm run sim -- [--seeds N] [--from SEED] [--threads N] [--
   --daemons    run whole daemons, with commands of operators and faults at their steps
   --coverage   print which share of the engine and of the message code was reached
   --json FILE  with --coverage: write every branch to a file, as JSON
-  --record     record the decisions of these lives; later runs report lives whose decisions have changed
+  --decisions FILE  write a digest of what the nodes have decided in each life, to compare two commits with diff
 A life that fails is repeated with fewer faults and fewer nodes until nothing can be left out, and then printed.`;
 /** Almost everything that a life allocates is garbage a moment later: a large young generation costs less than frequent collections. */
 const LIMITS = { maxYoungGenerationSizeMb: 128 };
@@ -41,8 +40,8 @@ interface Wanted {
   /** The file for the branches. */
   readonly json: string | undefined;
   readonly kind: LifeKind | undefined;
-  /** True when the decisions of these lives are recorded. */
-  readonly record: boolean;
+  /** The file for the digests of the decisions. */
+  readonly decisions: string | undefined;
 }
 
 function wanted(args: readonly string[]): Wanted {
@@ -54,7 +53,7 @@ function wanted(args: readonly string[]): Wanted {
       threads: { type: "string" },
       coverage: { type: "boolean" },
       json: { type: "string" },
-      record: { type: "boolean" },
+      decisions: { type: "string" },
       init: { type: "boolean" },
       mixed: { type: "boolean" },
       placed: { type: "boolean" },
@@ -70,14 +69,14 @@ function wanted(args: readonly string[]): Wanted {
     (_, index) => from + index,
   );
   const threads = Math.max(1, wholeNumber("threads", values.threads ?? String(availableParallelism())));
-  const { coverage = false, json, record = false } = values;
+  const { coverage = false, json, decisions } = values;
   const [kind, other] = (
     ["init", "mixed", "placed", "watchdog", "agreement", "forecast", "daemons"] as const
   ).filter((one) => values[one] === true);
   if (other !== undefined)
     throw new Error(`--${kind} and --${other} are two kinds of lives: write one of them`);
   if (json !== undefined && !coverage) throw new Error("--json FILE is for --coverage");
-  return { seeds, threads, kind, coverage, json, record };
+  return { seeds, threads, kind, coverage, json, decisions };
 }
 
 function wholeNumber(option: string, text: string): number {
@@ -151,19 +150,6 @@ async function cover(
   for (const line of coverageTable(branches)) say(line);
 }
 
-/** Prints which recorded lives have changed. Returns whether there are any. */
-function goOtherWays({ decisions }: Tally, kind: LifeKind | undefined): boolean {
-  const { known, others } = compareLives(decisions, kind);
-  if (known === 0) return false;
-  const again = `npm run sim -- --record${kind === undefined ? "" : ` --${kind}`} --seeds N`;
-  say(
-    others.length === 0
-      ? `${known} of them are recorded, and their decisions have not changed`
-      : `${others.length} of ${known} recorded lives have other decisions: ${others.slice(0, 20).join(", ")}. If that is intended, record them again: ${again}`,
-  );
-  return others.length > 0;
-}
-
 const YEAR_MS = 365.25 * 24 * 3_600_000;
 const KEPT_FAILURES = 20;
 
@@ -172,7 +158,7 @@ class Tally {
   lives = 0;
   failed = 0;
   readonly failures: LivedSeed[] = [];
-  readonly decisions: LivedDecisions[] = [];
+  readonly decisions = new Map<number, string>();
   private clusterMs = 0;
   private nodeMs = 0;
   private frames = 0;
@@ -181,7 +167,7 @@ class Tally {
 
   add(lived: LivedSeed): void {
     this.lives += 1;
-    this.decisions.push({ seed: lived.seed, decisions: lived.decisions });
+    this.decisions.set(lived.seed, lived.decisions);
     this.clusterMs += lived.simulatedMs;
     this.nodeMs += lived.simulatedMs * lived.nodes;
     this.frames += lived.frames;
@@ -246,10 +232,10 @@ async function main(): Promise<number> {
   say(tally.whoFailed());
   for (const { seed } of tally.failures)
     say(`repeat: npm run sim -- --seeds 1 --from ${seed}${kind === undefined ? "" : ` --${kind}`}`);
-  if (asked.record) recordLives(tally.decisions, kind);
-  const isChanged = goOtherWays(tally, kind);
+  if (asked.decisions !== undefined)
+    writeFileSync(asked.decisions, seeds.map((seed) => `${seed} ${tally.decisions.get(seed)}\n`).join(""));
   if (coverage) await cover(threads, asked.json);
-  return tally.failed === 0 && !isChanged ? 0 : 1;
+  return tally.failed === 0 ? 0 : 1;
 }
 
 try {

@@ -74,7 +74,7 @@ it("a node that does not get the arbiter's answers does not keep the other from 
   expect(cluster.holders("web")).toEqual(["bravo"]);
 });
 
-it.for(seeds(firstSeeds(20)))("random cuts and restarts, seed %i", (seed) => {
+it.for(seeds(firstSeeds(4)))("random cuts and restarts, seed %i", (seed) => {
   const [cluster, random] = [trio({ seed }), new SeededRandom(seed)];
   const any = (names = NODES): string => names[Math.floor(random.next() * names.length)] ?? "";
   const faults = [

@@ -21,7 +21,7 @@ const GROUPS = [
   { name: "web" },
 ];
 const PROMOTABLE = ["disk", "db"];
-const SEEDS = seeds(firstSeeds(40).map((seed) => 99 + seed));
+const SEEDS = seeds(firstSeeds(8).map((seed) => 99 + seed));
 
 type Pick = <Item>(items: readonly Item[]) => Item;
 

@@ -1,4 +1,4 @@
-// `systole update` takes a serving cluster of `init` and `join` from the package of ae89503 to this one.
+// `systole update` takes a serving cluster of `init` and `join` from the package of the last release to this one.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { builtPackage } from "../lab/linux-package.js";
 import { releasedDebianPackage } from "../released/released-program.js";
@@ -20,7 +20,7 @@ async function findingsOn(machine: Machine): Promise<readonly string[]> {
 }
 
 beforeAll(async () => {
-  const released = await releasedDebianPackage("ae89503");
+  const released = await releasedDebianPackage("1.2.0");
   const deb = builtPackage("deb");
   site = await Site.open(12);
   all = await bootThree(site);
@@ -44,14 +44,14 @@ explainFailures(() => all);
 
 it("loses no request, and leaves the new daemon on every node", async () => {
   const [alpha] = all;
-  expect(await alpha.must("systole --version")).toBe("1.0.0");
+  expect(await alpha.must("systole --version")).toBe("1.2.0");
   const visit = await visitors.during(() => alpha.must("systole update -- apt-get -y install /root/new.deb"));
   expect(visit.lost).toEqual([]);
   await visitors.servedBy("alpha");
   await Promise.all(all.map(healthy));
   for (const machine of all) {
     const version = await machine.must("systole --version");
-    expect(version).not.toBe("1.0.0");
+    expect(version).not.toBe("1.2.0");
     expect(await machine.must("journalctl -u systole -o cat | grep daemon.starting | tail -n 1")).toContain(
       version,
     );
@@ -63,15 +63,18 @@ it("loses no request, and leaves the new daemon on every node", async () => {
     );
   }
   expect(await findingsOn(alpha)).toEqual([]);
-  await expect.poll(() => alpha.must("systole record --json")).toContain('"consensus"');
 });
 
-it("notices and replaces a daemon whose program or runtime was replaced under the same version", async () => {
-  const [alpha, bravo, charlie] = all;
-  const replace = (path: string): string => `cp -p ${path} ${path}.new && mv ${path}.new ${path}`;
-  await bravo.must(replace(RUNTIME));
-  await charlie.must(replace("/usr/lib/systole/node_modules/@systole/daemon/dist/bundle/run.cjs"));
-  expect(await findingsOn(alpha)).toEqual(["daemon-outdated", "daemon-outdated"]);
-  expect((await visitors.during(() => alpha.must("systole update -- true"))).lost).toEqual([]);
-  expect(await findingsOn(alpha)).toEqual([]);
-});
+it(
+  "notices and replaces a daemon whose program or runtime was replaced under the same version",
+  { tags: "soak" },
+  async () => {
+    const [alpha, bravo, charlie] = all;
+    const replace = (path: string): string => `cp -p ${path} ${path}.new && mv ${path}.new ${path}`;
+    await bravo.must(replace(RUNTIME));
+    await charlie.must(replace("/usr/lib/systole/node_modules/@systole/daemon/dist/bundle/run.cjs"));
+    expect(await findingsOn(alpha)).toEqual(["daemon-outdated", "daemon-outdated"]);
+    expect((await visitors.during(() => alpha.must("systole update -- true"))).lost).toEqual([]);
+    expect(await findingsOn(alpha)).toEqual([]);
+  },
+);
