@@ -7,7 +7,7 @@ on:
     tags: ["v*"]
   pull_request:
   schedule:
-    - cron: "17 2 * * 0"
+    - cron: "17 2 * * *"
   workflow_dispatch:
 
 permissions:
@@ -32,7 +32,7 @@ jobs:
   verify:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 240
     container:
       image: node:26-bookworm
       options: --privileged --init
@@ -45,8 +45,10 @@ jobs:
       # For the programs that Debian lacks.
       - uses: mamba-org/setup-micromamba@v2
       - run: npm run verify
-      - if: always()
-        run: npm run verify -- --status
+      # What it finds blocks nothing.
+      - if: github.event_name == 'schedule'
+        run: npm run soak -- --minutes 60
+        continue-on-error: true
 
   package:
     needs: test

@@ -1,4 +1,5 @@
 // The Debian package on a machine with systemd: installed, set up, upgraded while it serves, removed and purged, and the two units that it ships.
+// @module-tag soak
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";

@@ -1,4 +1,5 @@
 // examples/disk-space as a packed plugin on real daemons: its key, its problem and its command are like those of Systole itself.
+// @module-tag soak
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";

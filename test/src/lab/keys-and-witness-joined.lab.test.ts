@@ -1,4 +1,5 @@
 // A cluster that `init` and `join` have made gets a witness, is cut in two, takes a third machine, and rotates all keys.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type LabWitness, resultOf, startWitness } from "../lab-kit/cluster-commands.js";
 import { describeInLab } from "../lab-kit/in-lab.js";

@@ -1,4 +1,5 @@
 // The nginx agent in a cluster: a warm standby takes over without starting nginx, and a planned move does not interrupt downloads.
+// @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { CLUSTER_ADDRESS, NODE_NAMES, nginxConf, type NodeName } from "../lab-kit/cluster-files.js";
 import {

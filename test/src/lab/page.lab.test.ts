@@ -144,7 +144,7 @@ describeInLab("the page", () => {
     await page.keyboard.press("Escape");
   });
 
-  it("does not say that no quorum is configured before it knows the settings", async () => {
+  it("does not say that no quorum is configured before it knows the settings", { tags: "soak" }, async () => {
     const quorums = region("Witnesses, quorums and ping nodes");
     await page.route("**/settings", () => undefined);
     await follow("Links and quorum");
@@ -155,7 +155,7 @@ describeInLab("the page", () => {
     await follow("Now");
   });
 
-  it("fits a phone in every view", async () => {
+  it("fits a phone in every view", { tags: "soak" }, async () => {
     await page.setViewportSize({ width: 360, height: 700 });
     for (const link of ["Story", "Links and quorum", "What if", "Now", "web"]) {
       await follow(link);

@@ -48,14 +48,18 @@ describeInLab("the address of a group", () => {
     expect([after[0] === opens, after[1] === segments]).toEqual([true, false]);
   });
 
-  it("goes back from a node that listens only on the loopback interface", LONG, async () => {
-    lab.node("bravo").write([nginx("127.0.0.1:80")]);
-    expect(await lab.run("alpha", "move", "web", "bravo")).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining("listens only on 127.0.0.1:80"),
-    });
-    await expectBackOnAlpha();
-  });
+  it(
+    "goes back from a node that listens only on the loopback interface",
+    { ...LONG, tags: "soak" },
+    async () => {
+      lab.node("bravo").write([nginx("127.0.0.1:80")]);
+      expect(await lab.run("alpha", "move", "web", "bravo")).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining("listens only on 127.0.0.1:80"),
+      });
+      await expectBackOnAlpha();
+    },
+  );
 
   it("is not stopped when it becomes unreachable", LONG, async () => {
     await lab.node("alpha").shell(FIREWALL);

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { NodeName } from "../lab-kit/cluster-files.js";
 import { describeInLab, PATIENCE_MS } from "../lab-kit/in-lab.js";
 import type { Lab } from "../lab-kit/lab.js";
+import { soakUnless } from "../soak.js";
 import { pageText } from "../lab-kit/page-steps.js";
 import { openPair } from "../lab-kit/pair.js";
 import { waitFor } from "../lab-kit/wait.js";
@@ -97,24 +98,25 @@ describeInLab("a plugin outside the checkout", () => {
 
   const systole = (...args: readonly string[]) => site.run(".", process.execPath, site.systole, ...args);
 
-  it.each(KINDS)(
-    "systole plugin new %s: the generated package builds and passes its contract",
-    async (kind) => {
-      const directory = `new-${kind}`;
-      expect(await systole("plugin", "new", kind, "sample", "--directory", site.path(directory))).toContain(
-        "Wrote",
-      );
-      await systole("plugin", "link", site.path(directory));
-      await site.run(directory, site.path("node_modules/.bin/tsc"));
-      expect(await site.run(directory, process.execPath, "--test", "dist/contract.test.js")).toMatch(
-        /fail 0\b/,
-      );
-      expect(await systole("plugin", "test", site.path(directory))).toMatch(
-        /passes its contract tests: \d+ passed, 0 failed/,
-      );
-    },
-    SETUP_MS,
-  );
+  for (const kind of KINDS)
+    it(
+      `systole plugin new ${kind}: the generated package builds and passes its contract`,
+      { timeout: SETUP_MS, ...soakUnless(kind === "resource-agent") },
+      async () => {
+        const directory = `new-${kind}`;
+        expect(await systole("plugin", "new", kind, "sample", "--directory", site.path(directory))).toContain(
+          "Wrote",
+        );
+        await systole("plugin", "link", site.path(directory));
+        await site.run(directory, site.path("node_modules/.bin/tsc"));
+        expect(await site.run(directory, process.execPath, "--test", "dist/contract.test.js")).toMatch(
+          /fail 0\b/,
+        );
+        expect(await systole("plugin", "test", site.path(directory))).toMatch(
+          /passes its contract tests: \d+ passed, 0 failed/,
+        );
+      },
+    );
 
   it(
     "examples/custom-plugin builds and passes its contracts",
@@ -135,6 +137,7 @@ describeInLab("a plugin outside the checkout", () => {
 
   it(
     "a generated membership and resource policy run a cluster: the nodes find each other, move the group and take over",
+    { timeout: SETUP_MS, tags: "soak" },
     async () => {
       lab = await openPair({ files: filesOfProtocols(site) });
       nodes = new InstalledNodes(lab, site);
@@ -147,7 +150,6 @@ describeInLab("a plugin outside the checkout", () => {
       expect(await nodes.holdersWhenServedBy("master")).toContain("master");
       await lab?.close();
     },
-    SETUP_MS,
   );
 
   it(

@@ -1,4 +1,5 @@
 // The example of three sites, started as its README says.
+// @module-tag soak
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";

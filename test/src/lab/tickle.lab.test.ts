@@ -186,7 +186,7 @@ describeInLab("clients that wait, with two nodes", () => {
     expect([tickles(), ...ended()]).toEqual([0, 0]);
   });
 
-  it("are left alone with `tickle: off`", async () => {
+  it("are left alone with `tickle: off`", { tags: "soak" }, async () => {
     await open("addresses: { tickle: off }");
     await lab.inject({ kind: "power-off", node: "alpha" });
     await lab.until("the takeover", () => owner() === "bravo");

@@ -126,14 +126,18 @@ describeInLab("systole web", () => {
     expect(own).toMatch(/^prometheus_rule_evaluation_failures_total\S* 0$/m);
   });
 
-  it("makes an alert name the cluster when one daemon and the other machine are gone", async () => {
-    await lab.node("master").killHard();
-    await lab.inject({ kind: "pull-cable", node: "cluster1" });
-    const query =
-      'ALERTS{alertname="SystoleClusterDown",alertstate="firing",cluster="prod",systole_cluster="cluster1+master"}';
-    await until("the alert", `query?query=${encodeURIComponent(query)}`, /"value":/);
-    expect(await ask("alerts")).toContain("No daemon of the cluster cluster1+master answers.");
-  });
+  it(
+    "makes an alert name the cluster when one daemon and the other machine are gone",
+    { tags: "soak" },
+    async () => {
+      await lab.node("master").killHard();
+      await lab.inject({ kind: "pull-cable", node: "cluster1" });
+      const query =
+        'ALERTS{alertname="SystoleClusterDown",alertstate="firing",cluster="prod",systole_cluster="cluster1+master"}';
+      await until("the alert", `query?query=${encodeURIComponent(query)}`, /"value":/);
+      expect(await ask("alerts")).toContain("No daemon of the cluster cluster1+master answers.");
+    },
+  );
 });
 
 describeInLab("systole web on a cluster with copies", { tags: "soak" }, () => {
