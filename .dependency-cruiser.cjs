@@ -68,7 +68,7 @@ module.exports = {
       name: "the-node-imports-no-feature",
       severity: "error",
       from: { path: "^daemon/src/node/", pathNot: test },
-      to: { path: "^daemon/src/", pathNot: "^daemon/src/(kit|node)/" },
+      to: { path: "^daemon/src/", pathNot: "^daemon/src/(kit/|node/|migrate/migrate\\.ts$)" },
     },
     ...ROOMS.map((room, index) => ({
       name: "the-folders-of-the-node-import-downwards",
@@ -83,7 +83,10 @@ module.exports = {
       name: "features-see-each-other-by-their-index",
       severity: "error",
       from: { path: "^daemon/src/features/([^/]+)/", pathNot: test },
-      to: { path: "^daemon/src/", pathNot: "^daemon/src/(kit/|node/|features/($1/|[^/]+/index\\.ts$))" },
+      to: {
+        path: "^daemon/src/",
+        pathNot: "^daemon/src/(kit/|node/|migrate/migrate\\.ts$|features/($1/|[^/]+/index\\.ts$))",
+      },
     },
     {
       name: "the-list-sees-features-by-their-index",

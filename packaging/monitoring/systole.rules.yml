@@ -31,11 +31,11 @@ groups:
         annotations:
           summary: "No daemon of the cluster {{ or $labels.systole_cluster $labels.job }} answers."
           description: "Probably no group is served. Check the machines, `systemctl status systole systole-web` on them, and the targets of Prometheus."
-      # `systole_group_served` is true even if the node that serves cannot be scraped. Systole 1.0 does not export it.
+      # `systole_group_served` is true even if the node that serves cannot be scraped.
       - alert: SystoleGroupUnserved
         expr: |
           max by (job, cluster, systole_cluster, group) (
-            (systole_group_served or on (job, cluster, instance, group) systole_group_serving)
+            systole_group_served
             * on (job, cluster, instance) group_left (systole_cluster) systole:target:info
           ) == 0
         for: 15s

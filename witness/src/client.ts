@@ -74,7 +74,7 @@ export class WitnessClient {
   /** See `WitnessRegister` of the SDK. */
   async readRegister(signal: AbortSignal): Promise<RegisterContent | "unsupported"> {
     const answer = await this.#askRegister({ op: "read" }, signal);
-    // A witness of an earlier release refuses the question, as does one whose store has no registers.
+    // A witness whose store has no registers refuses the question.
     if (typeof answer === "string") return "unsupported";
     const { text, version } = answer;
     if (typeof version === "string" && (text === undefined || typeof text === "string"))

@@ -276,12 +276,11 @@ class ComposedEngine implements Engine {
   private nodes(): readonly NodeView[] {
     const { older } = this.transfers;
     const nodes = this.init.membership.view();
-    if (this.arbiter === undefined && !nodes.some(({ name }) => older.sendsOnlyLatin1(name))) return nodes;
+    if (this.arbiter === undefined && older.names.length === 0) return nodes;
     return nodes.map((node) => {
       // No medium of the nodes reaches an arbiter.
       if (node.name === this.arbiter) return { ...node, kind: "arbiter", links: [] };
-      if (!older.sendsOnlyLatin1(node.name)) return node;
-      return { ...node, onlyLatin1: true, ...(older.names.includes(node.name) && { older: true }) };
+      return older.names.includes(node.name) ? { ...node, older: true, onlyLatin1: true } : node;
     });
   }
 

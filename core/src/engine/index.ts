@@ -38,8 +38,7 @@ export type {
 } from "./rules/situation.js";
 export { asciiJson } from "./read-json.js";
 export { everyNodeBut, firstOnes } from "./reason.js";
-export { tooLongFor } from "./record/record-size.js";
+export { unsupportedRelease } from "./transfer/older-nodes.js";
 export { undisturbed } from "./runner/replacement.js";
 export { predecessors, strays } from "./ownership/groups.js";
-// `claimsPolicy` is the old name of `haresourcesPolicy`, for programs that were written for version 0.1.0.
-export { haresourcesPolicy, haresourcesPolicy as claimsPolicy, placementPolicy } from "./policy.js";
+export { haresourcesPolicy, placementPolicy } from "./policy.js";

@@ -37,8 +37,6 @@ export const LIMITS = {
    * reads the configuration. A group also moves after `claimMs` to a node that could not prepare it.
    */
   claimMs: 5000,
-  /** A claim that takes a group from a node with Systole 1.0 waits at most this long for the new node to prepare the group. */
-  olderOwnerMs: 10_000,
   /** @limit Cluster record: Time after which a move ends if its group has not arrived, or if the node that was asked is lost. Move the group again. */
   moveMs: 600_000,
   /** A promotion waits at most this long for the copies to be monitored anew. */
@@ -93,7 +91,7 @@ export const LIMITS = {
   neighbourMs: 1000,
   /** How long this node's worst delay is shown. */
   latenessShownMs: 300_000,
-  /** Bytes of a node's report including the reasons. A longer one is sent without them, so that an older node gets it in one datagram. */
+  /** Bytes of a node's report including the reasons. A longer one is sent without them, so that it fits into one datagram. */
   reportBytes: 60_000,
   /** Longest report that is accepted. */
   longestReportBytes: 4_000_000,
@@ -141,22 +139,12 @@ export const PLACEMENT_LIMITS = {
   instancesPerNode: 100,
   /** @limit Cluster record: Size of each kind of setting, such as bans or attributes. The change is refused, and the answer says what to end. */
   recordPartBytes: 1_000_000,
-  // Systole 1.0 needs the whole record in one datagram.
-  /** @limit Cluster record: The same while a node runs an earlier release. Upgrade that node first. */
-  olderRecordPartBytes: 4000,
-  /** @limit Cluster record: Size of the configuration while a node runs an earlier release. Upgrade that node first. */
-  olderConfigurationBytes: 36_000,
   /** @limit Cluster record: Characters of an attribute's value. */
   attributeCharacters: 4096,
   /** @limit Cluster record: Size of a node's attributes that last until a reboot. */
   nodeAttributeBytes: 256_000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */
   recordChanges: 64,
-  /** Unused, but promised by release 1.0.0. `RECORD_LIMITS` has the bounds that apply. */
-  skippedVersions: 1000,
-  recordRetryMs: 500,
-  recordOnItsWayMs: 50,
-  recordEchoMs: 3000,
 } as const;
 
 /** Bounds of the agreement on the cluster record. */

@@ -343,7 +343,7 @@ class Policy implements PolicyMachine {
     return {
       groups: this.groups.all,
       world: () => this.ownership.world(nodes, this.nowMs),
-      move: (group, to, why) => this.ownership.move(group, to, why, this.ownership.world(nodes, this.nowMs)),
+      move: (group, to, why) => this.ownership.claim(group, to, why),
       view: () => this.groupsView(nodes),
       heartbeat: this.r1 && (nodes.find(({ dialect }) => dialect === "heartbeat")?.name ?? "a peer"),
     };

@@ -123,7 +123,7 @@ export function attempt<Value>(read: () => Value): { readonly value: Value } | {
   }
 }
 
-/** JSON in printable ASCII, which every release parses, and whose length is its size on each medium. */
+/** JSON in printable ASCII, whose length is its size on each medium. */
 export function asciiJson(value: unknown): string {
   return JSON.stringify(value).replaceAll(
     /[\x7f-\uffff]/g,

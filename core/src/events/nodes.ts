@@ -35,6 +35,7 @@ export const NODE_EVENTS = {
     { ...NODE, advice: "text" },
     "hears {node}, but does not get its whole report",
   ),
+  "node.unsupported": event("warn", { ...NODE, problem: "text" }, "cannot work with {node}: {problem}"),
   "isolation.judged": event(
     ["info", "warn"],
     { rule: "text", policy: "text", serves: "flag", take: "text", missing: "list", ...WHY },

@@ -11,7 +11,7 @@ const KEEPALIVE_MS = 1000;
 const signing: Plugin = {
   kind: "systole.plugin",
   name: "signing",
-  sdk: "0.1.0",
+  sdk: "1.0.0",
   runtimes: ["lambda"],
   register: (host) =>
     host.provide(Authenticator, "classic", {

@@ -20,6 +20,8 @@ export interface ReplaceOptions {
   readonly mode: number;
   /** Absent: this process owns it. */
   readonly owner?: { readonly uid: number; readonly gid: number };
+  /** Absent: now. */
+  readonly modifiedMs?: number;
   /** False: the file need not survive a power failure, and the disk is not waited for. */
   readonly durable?: boolean;
 }
@@ -126,13 +128,14 @@ export async function writeAnew(
   files: Files,
   path: string,
   content: string | Uint8Array,
-  { mode, owner, durable }: ReplaceOptions,
+  { mode, owner, modifiedMs, durable }: ReplaceOptions,
 ): Promise<void> {
   await files.remove(path);
   const file = await files.open(path, "create", { mode });
   try {
     await file.change({ owner, mode });
     await file.write(content);
+    if (modifiedMs !== undefined) await file.change({ modifiedMs });
     if (durable !== false) await file.flush();
   } finally {
     await file.close();

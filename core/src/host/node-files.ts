@@ -5,15 +5,12 @@ import {
   type BlockingFile,
   type BlockingFiles,
   type Files,
-  flushDirectory,
   type OpenFile,
   type Opening,
   type OpenOptions,
   regularText,
-  replaceAtOnce,
   type ReplaceOptions,
   withReplace,
-  writeAnew,
 } from "./files.js";
 
 export * from "./files.js";
@@ -167,8 +164,3 @@ export function replaceFile(
 export function readRegularFile(path: string, maxBytes: number): Promise<string | undefined> {
   return regularText(LOCAL_FILES, path, maxBytes);
 }
-
-// Release 1.1.0 has these names.
-export const replaceFileSync = replaceAtOnce.bind(undefined, LOCAL_FILES);
-export const writeNewFile = writeAnew.bind(undefined, LOCAL_FILES);
-export const syncDirectory = flushDirectory.bind(undefined, LOCAL_FILES);

@@ -96,6 +96,23 @@ export class FileStore implements Store {
     });
   }
 
+  /**
+   * Converts a value and its previous one in place, each atomically. `convert` returns undefined for a value that stays. Damaged values stay too, and a
+   * value from a backup still counts as one.
+   */
+  convert(name: string, convert: (bytes: Uint8Array) => Uint8Array | undefined): Promise<void> {
+    return this.#inTurn(name, async (path) => {
+      for (const target of [`${path}.prev`, path]) {
+        const content = await load(this.#files, target);
+        if (content.kind !== "value") continue;
+        const bytes = convert(content.bytes);
+        if (bytes === undefined) continue;
+        const times = content.isCopy === true && { modifiedMs: (await this.#files.info(target)).mtimeMs };
+        await this.#files.replace(target, seal(bytes), { mode: 0o600, ...times });
+      }
+    });
+  }
+
   remove(name: string): Promise<void> {
     return this.#inTurn(name, async (path) => {
       // The previous value is removed first. Otherwise it would be restored after a crash in between.

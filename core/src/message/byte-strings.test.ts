@@ -1,4 +1,4 @@
-// Any text crosses the network unchanged, and Latin-1 has the bytes that earlier releases send.
+// Any text crosses the network unchanged, and Latin-1 has the bytes that heartbeat sends.
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { type Message, textMessage } from "../ports/index.js";

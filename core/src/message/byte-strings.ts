@@ -18,7 +18,7 @@ export function isWide(text: string): boolean {
   return text.search(WIDE) >= 0;
 }
 
-/** JSON in which the characters beyond U+00FF are escaped. Every release parses it. */
+/** JSON in which the characters beyond U+00FF are escaped. */
 export function byteJson(value: unknown): ByteString {
   return JSON.stringify(value).replaceAll(
     WIDE,
@@ -27,7 +27,7 @@ export function byteJson(value: unknown): ByteString {
 }
 
 /**
- * Latin-1, as in every release, or `ESCAPED` and JSON for a text that Latin-1 cannot hold or that would be read as another one. `decodeText` is the
+ * Latin-1, or `ESCAPED` and JSON for a text that Latin-1 cannot hold or that would be read as another one. `decodeText` is the
  * inverse in both directions: each text arrives as it was sent, and a received message is written with the bytes that were signed.
  */
 export function encodeText(text: string): ByteString {

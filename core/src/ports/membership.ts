@@ -33,9 +33,9 @@ export interface NodeView {
   /** The values set by `setweight` and `setsite`, for clients that ask. Absent: weight 100, no site. */
   readonly weight?: number;
   readonly site?: string;
-  /** Set by the engine: the node runs heartbeat, or Systole 1.0 or earlier, and needs every message in one frame. */
+  /** Set by the engine: the node runs heartbeat or an unsupported release of Systole, and gets every message in one frame. */
   readonly older?: true;
-  /** Set by the engine: the node was last heard with heartbeat, or Systole 1.1 or earlier, which cannot send a character beyond U+00FF. */
+  /** Set by the engine: the node is `older`, so it cannot send a character beyond U+00FF. */
   readonly onlyLatin1?: true;
 }
 

@@ -3,7 +3,7 @@ import { token, type Token } from "./plugin.js";
 
 /**
  * A field of a message. `string` and `list` contain any text. A text with no character beyond U+00FF travels as one byte for each character, and so
- * can stand for bytes; heartbeat, and Systole before 1.2, understand only such texts. `struct` and `uncompressed` contain a message, `compressed`
+ * can stand for bytes; heartbeat understands only such texts. `struct` and `uncompressed` contain a message, `compressed`
  * contains the compressed bytes.
  */
 export type Field =

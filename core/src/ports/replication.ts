@@ -28,7 +28,7 @@ export interface ReplicaNetwork {
   readonly peerSources: readonly string[];
   /** The VIPs that may come to this node for the service, among the arguments of other resources in their groups. */
   readonly virtual: readonly string[];
-  /** Whether another node runs a release before 2.0. Undefined: one has not said yet. */
+  /** Whether another node runs 1.2. Undefined: one has not said yet. */
   readonly hasEarlierRelease: boolean | undefined;
 }
 

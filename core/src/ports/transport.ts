@@ -38,8 +38,8 @@ export interface Transport extends Startable {
    * Absent: netstring.
    * `peer`: the medium only reaches this node, so messages for other nodes are not sent on it. Absent: it reaches several nodes, or this is unknown.
    * `exclusive`: the medium leads to one node, which has no other medium, as a node in a function.
-   * `packetBytes`: a larger frame would need IP fragments, which many paths drop. The medium gets one only while a peer runs heartbeat, or Systole
-   * 1.0 or earlier. Absent: `maxFrameBytes`.
+   * `packetBytes`: a larger frame would need IP fragments, which many paths drop. The medium gets one only while a peer runs heartbeat.
+   * Absent: `maxFrameBytes`.
    */
   readonly supports: {
     readonly maxFrameBytes: number;

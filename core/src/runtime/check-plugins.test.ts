@@ -23,7 +23,7 @@ const logger = new RecordedLog();
 type Register = (host: PluginHost, config: never) => void;
 
 function plugin(name: string, register: Register, rest: Partial<Plugin> = {}): Plugin {
-  return { kind: "systole.plugin", sdk: "0.1.0", name, runtimes: ["node"], register, ...rest };
+  return { kind: "systole.plugin", sdk: "1.0.0", name, runtimes: ["node"], register, ...rest };
 }
 
 function composition(plugins: readonly Plugin[], rest: Partial<Composition> = {}): Composition {
@@ -271,7 +271,7 @@ describe("sdkFits", () => {
     ["0.1.5", "0.1.4", false],
     ["0.1.0", "0.2.0", false],
     ["0.2.0", "1.2.0", false],
-    ["0.1.0", "1.2.0", true],
+    ["0.1.0", "1.2.0", false],
     ["0.1.0", "2.0.0", false],
     ["1.0.0-rc.1", "1.0.0-rc.1", true],
     ["1.0.0-rc.1", "1.0.0", false],

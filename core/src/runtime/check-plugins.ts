@@ -185,15 +185,11 @@ function strangerProblem(candidate: unknown, position: number): PluginProblem {
 /** The version of the SDK that this host supports. */
 export const HOST_SDK_VERSION: string = ports.SDK_VERSION;
 
-/** The SDK before version 1. Version 1 has all of it, so plugins that were built with it still run. */
-export const EARLIER_SDK_VERSION = "0.1.0";
-
 const VERSION = /^(\d+)\.(\d+)\.(\d+)(?:-([\w.-]+))?(?:\+[\w.-]+)?$/;
 
 /**
  * Whether a plugin that was built with SDK `plugin` runs on a host with SDK `host`: same major version, and the plugin's minor version is not newer.
  * For 0.x versions, the minor version counts as the major one, and the patch version as the minor one. A pre-release only fits itself.
- * SDK 1 also runs plugins of the SDK before it.
  */
 export function sdkFits(plugin: string, host: string): boolean {
   const wanted = VERSION.exec(plugin);
@@ -202,7 +198,6 @@ export function sdkFits(plugin: string, host: string): boolean {
   if (wanted[4] !== undefined || offered[4] !== undefined) return plugin === host;
   const [, major, minor = 0, patch = 0] = wanted.map(Number);
   const [, hostMajor, hostMinor = 0, hostPatch = 0] = offered.map(Number);
-  if (hostMajor === 1 && major === 0) return sdkFits(plugin, EARLIER_SDK_VERSION);
   if (major !== hostMajor) return false;
   return major === 0 ? minor === hostMinor && patch <= hostPatch : minor <= hostMinor;
 }

@@ -74,7 +74,7 @@ export class Media {
   /** By exclusive medium: the node that was heard on it. */
   private readonly farEnds = new Map<string, string>();
   private open = true;
-  /** A sealed frame that only an older node would send in one piece has arrived since the last greeting. */
+  /** A long sealed frame has arrived in one piece since the last greeting. Its sender may not join fragments, and must not take this node for dead. */
   private greetsWhole = false;
 
   constructor(private readonly init: MediaInit) {

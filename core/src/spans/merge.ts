@@ -103,10 +103,10 @@ function standingAt(accounts: readonly Account[], atMs: number): Omit<Span, keyo
   }
   const isVouchedFor = (one: string): boolean =>
     views.some(({ node, view }) => node === one && view === "none")
-      ? asked.every(({ serving }) => serversIn(serving).includes(one))
+      ? asked.every(({ serving }) => serving.nodes.includes(one))
       : !asked.some(({ node }) => node === one);
   const served = asked.flatMap(({ node, serving }) =>
-    serversIn(serving).filter((one) => one === node || isVouchedFor(one)),
+    serving.nodes.filter((one) => one === node || isVouchedFor(one)),
   );
   const nodes = [...new Set(served)].toSorted();
   const idle = asked.filter(({ serving }) => serving.nodes.length === 0);
@@ -118,10 +118,6 @@ function standingAt(accounts: readonly Account[], atMs: number): Omit<Span, keyo
   const faults = causes.flatMap(({ serving }) => serving.fault ?? []);
   const fault = faults.find((text) => !untrue.some((loss) => text.startsWith(loss)));
   return { state, nodes, ...(fault !== undefined && { fault }) };
-}
-
-function serversIn({ nodes, bridgedBy }: Serving): readonly string[] {
-  return bridgedBy === undefined ? nodes : [...nodes, bridgedBy];
 }
 
 /** Makes one of neighbours with the same state and nodes. */

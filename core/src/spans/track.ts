@@ -14,8 +14,6 @@ export interface Serving {
   fault?: string | undefined;
   /** The last node has served until these did. */
   readonly isHandedOver?: true | undefined;
-  /** Only in the records of 1.0: what looked like a gap was a handover by that node. */
-  readonly bridgedBy?: string | undefined;
 }
 
 export interface Watch {

@@ -13,7 +13,7 @@ export interface Build {
   readonly files: Readonly<Record<string, string>>;
 }
 
-/** What a daemon says about its program. Those of 1.0 name no build. */
+/** What a daemon says about its program. */
 export interface RunningProgram {
   readonly version: string;
   readonly build?: Build | undefined;

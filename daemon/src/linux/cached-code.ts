@@ -5,7 +5,7 @@ import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs
 import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { Script } from "node:vm";
-import { replaceFileSync } from "@systole/core/files";
+import { LOCAL_FILES, replaceAtOnce } from "@systole/core/files";
 import { orUndefined } from "../kit/or-undefined.js";
 
 const DIRECTORY = "/var/cache/systole";
@@ -57,7 +57,7 @@ export class CachedCode {
       mkdirSync(this.directory, { recursive: true, mode: 0o755 });
       if (!isOwn(this.directory)) return;
       for (const [name, { script }] of this.#scripts)
-        replaceFileSync(join(this.directory, name), script.createCachedData(), 0o644);
+        replaceAtOnce(LOCAL_FILES, join(this.directory, name), script.createCachedData(), 0o644);
       for (const name of readdirSync(this.directory))
         if (!this.#scripts.has(name)) rmSync(join(this.directory, name), { force: true });
     } catch {

@@ -10,12 +10,15 @@ import type { Machine } from "../kit/machine.js";
 import { orUndefined } from "../kit/or-undefined.js";
 import type { Terminal } from "../kit/terminal.js";
 import { currentBuild } from "../kit/version.js";
+import { migrateState } from "../migrate/migrate.js";
 import { composeCluster } from "./compose.js";
 import { CLIENT_API } from "./config/model-plugins.js";
 import { refuseConfiguration } from "./config/problem-text.js";
 import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "./config/read-config.js";
 import type { Answer, ClusterHandle, DaemonRequests, Restart } from "./control/cluster-handle.js";
 import { ControlSockets } from "./control/control-server.js";
+import { controlSocketPath } from "./control/run-directory.js";
+import { refuseWhenRunning } from "./control/socket-claim.js";
 import type { OpenLog } from "./host/daemon-host.js";
 import { answerToStop, StopSignals } from "./host/daemon-stop.js";
 
@@ -301,6 +304,9 @@ export async function runDaemon(
 ): Promise<number> {
   const { machine, host, facts } = around;
   const load = { ...loadOptions(options), facts };
+  await migrateState(machine.files, options.stateDir, () =>
+    refuseWhenRunning(machine, controlSocketPath(options.runDir)),
+  );
   // The state of a deleted node is void, and it serves nothing before its peers accept it.
   const { loaded, ...shared }: StartingConfiguration = new NewcomerFile(
     machine.files,

@@ -23,7 +23,7 @@ import {
 } from "./ocf-actions.js";
 import { OcfCatalogue } from "./ocf-catalogue.js";
 import { commonEnvironment, type OcfAction, type OcfConfig } from "./ocf-environment.js";
-import { promotionAttribute, takeOverScore } from "./promotion-score.js";
+import { promotionAttribute } from "./promotion-score.js";
 import { NO_PROGRAMS, tryScript } from "./run-script.js";
 import { StartLock } from "./start-lock.js";
 
@@ -177,10 +177,7 @@ export class OcfAgent implements ResourceAgent {
     // Agents give the same exit code for a service that is broken and for a check that could not connect once, so it must be confirmed.
     if (answer.state === "failed" && answer.role === undefined && options?.monitor !== undefined)
       return { ok: false, kind: "error", reason: run.reason };
-    if (answer.state === "running" && !hasRun) {
-      this.#running.set(resource.name, agent);
-      if (promotable) await takeOverScore(resource, this.#config, this.#services, signal);
-    }
+    if (answer.state === "running" && !hasRun) this.#running.set(resource.name, agent);
     return {
       ...answer,
       ...(promotable && { promotionAttribute: promotionAttribute(resource) }),

@@ -1,5 +1,5 @@
 // Tests what the agents of clones are told, and how they are promoted and demoted.
-import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { NodeProcesses } from "@systole/core/node";
 import type { NodeView, ResourceSpec } from "@systole/sdk";
@@ -97,24 +97,6 @@ describe("a promotable resource", () => {
     expect(await meta()).toMatchObject({ ...lists, notify_type: "pre", notify_operation: "demote" });
     await agent.promote(database(), live(), { transition });
     expect(await meta()).toMatchObject({ ...lists, name: "promote" });
-  });
-
-  it.each([
-    [undefined, "10"],
-    ["7", "7"],
-  ])("with the score %s and one from release 1.0.0 has the score %s", async (value, expected) => {
-    await writeAgent(PROMOTES);
-    const { node } = services.cluster.view();
-    await services.attributes.write(
-      { node, lifetime: "reboot", name: "master-db", ...(value && { value }) },
-      live(),
-    );
-    const directory = join(ocf.config.temporaryDirectory, "systole-promotion");
-    await mkdir(directory, { recursive: true });
-    await writeFile(join(directory, "db"), "10\n");
-    await agent.status(database(), live());
-    expect(services.attributes.view().reboot[node]).toEqual({ "master-db": expected });
-    expect(await readdir(directory)).toEqual([]);
   });
 
   const resultOf = async (action: "start" | "status" | "promote" | "demote", code: number) => {

@@ -144,7 +144,7 @@ async function writeCopy(here: Installation, setting: Setting, path: string): Pr
   return account.write(copyOf(paths, setting), `${COPY_OF}${path}\n${withLines(moved, lines)}`);
 }
 
-/** `text`: of the file as it is. A node of an earlier release insists on its own line, and all nodes must have the same. */
+/** `text`: of the file as it is. A 1.2 node insists on its own line, and all nodes must have the same. */
 function wantedLines({ network }: Installation, setting: Setting, text: string): readonly string[] {
   if (setting === "ident_file") return [`${AGENT_ROLE} root ${AGENT_ROLE}`];
   const [{ known }, present] = [network, linesIn(text)];

@@ -10,7 +10,6 @@ export const SILENCE = "10s";
 export const NOBODY = standbyNames({ nodes: ["systole has not promoted this copy"], count: 1 });
 
 // The owner may have set these too. A line is the agent's only with the value that stands here.
-/** A server that Systole 1.1 has started does not have them pinned. */
 const STANDBY = { restore_command: "", recovery_min_apply_delay: "0" };
 const ATTACHED = { wal_retrieve_retry_interval: "500ms", wal_receiver_timeout: SILENCE };
 /** The server logs each attempt, and a reload or a promotion ends the pause. No query may delay a failover. */

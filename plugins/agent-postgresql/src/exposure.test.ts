@@ -75,7 +75,7 @@ it("admits its roles only from the nodes, before any rule of the operator", asyn
     return admitted();
   };
   writeFileSync(file, rule);
-  // Beside a node of an earlier release, and until each node has said what it runs.
+  // Beside a 1.2 node, and until each node has said what it runs.
   expect(await keep({ hasEarlierRelease: true })).toBe("all all");
   expect(await keep({ hasEarlierRelease: undefined })).toBe("all all");
   expect(await keep({ peers: ["2001:DB8::2", "bravo"], peerSources: ["192.0.2.3"] })).toBe(

@@ -48,7 +48,7 @@ it.each([
   ["more of the rewind", `echo other >data/backup_label; ${control(5)}`, false],
   ["another directory", "cp -r data new; rm -r data; mv new data", true],
   ["a restore into it", `touch -d yesterday incomplete; ${control(1)}`, true],
-  ["the mark of Systole 1.1", ": >incomplete", false],
+  ["an empty mark", ": >incomplete", false],
 ])("after an interrupted rewind and %s, by `%s`, the data is complete: %s", async (_, script, isComplete) => {
   await markIncomplete(here);
   shell(script);

@@ -15,7 +15,7 @@ const STATE_OFFSET = 16;
 export const controlFile = ({ data }: Paths): string => join(data, "global/pg_control");
 /** Keeps the id if the label is deleted. */
 const idFile = ({ data }: Paths): string => join(data, "systole.copy");
-/** Names the directory that is being rewound or emptied. It cannot be inside, where pg_rewind would delete it. Systole 1.1 leaves it empty. */
+/** Names the directory that is being rewound or emptied. It cannot be inside, where pg_rewind would delete it. An empty mark holds for any directory. */
 const incompleteMark = ({ work }: Paths): string => join(work, "incomplete");
 
 /** See `CopyState`. */

@@ -44,7 +44,7 @@ const OPTIONS = optionsOf({
 export interface PrimaryFacts extends Layout, Omit<Needs, "files"> {
   readonly version: number;
   readonly machine: string;
-  /** Null: it runs Systole 1.1. */
+  /** Null: it has not written one yet. */
   readonly profile: string | null;
 }
 

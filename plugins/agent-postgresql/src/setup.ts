@@ -163,7 +163,7 @@ export async function askForFacts(
   return factsOfPrimary(here, await routeTo(here, { addresses: nodes }, signal), signal);
 }
 
-/** `briefing`: the facts of the primary, which admits only nodes. One of an earlier release can be asked from here. */
+/** `briefing`: the facts of the primary, which admits only nodes. A 1.2 primary can be asked from here. */
 export async function admit(
   here: Installation,
   nodes: readonly string[],

@@ -128,7 +128,7 @@ export class Ec2Api implements PowerSwitch {
     return codeOf(error) === "InvalidInstanceID.NotFound";
   }
 
-  /** For a question that only a test asks. Undefined: it is refused, as with a policy that was written for release 1.1. */
+  /** For a question that only a test asks. Undefined: the IAM policy does not allow it. */
   askIfAllowed<Name extends Method>(
     name: Name,
     input: Input<Name>,

@@ -12,8 +12,8 @@ import { parseBallot, textOf, type Ballot, type Electorate } from "./majority-me
 export interface Attempt {
   readonly electorate: Electorate;
   readonly over: Ballot;
-  /** The `life` of each node whose ballot is in `over`. Absent: a node of version 1.0 makes the attempt. */
-  readonly lives?: readonly string[] | undefined;
+  /** The `life` of each node whose ballot is in `over`. */
+  readonly lives: readonly string[];
 }
 
 /** The ballot of a new node, or of a node that has lost its data. Such a node has no vote until it has accepted an electorate. */
@@ -69,7 +69,7 @@ export function learn(ballot: Ballot, settled: Electorate | undefined): Ballot {
 }
 
 /** Returns the next attempt of this side: a new one, or the last one again if it was not finished. */
-export function attemptOf(votes: Votes, known: Ballot): Attempt {
+export function attemptOf(votes: Votes, known: Ballot): Omit<Attempt, "lives"> {
   const last = known.open.at(-1);
   if (last !== undefined && sameVotes(last.votes, votes))
     return { electorate: last, over: { ...known, open: known.open.slice(0, -1) } };
@@ -150,7 +150,7 @@ export class BallotStore {
   /** Resolves to true if the attempt is accepted and written to disk. */
   async accept(attempt: Attempt, believedForMs: number): Promise<boolean> {
     const next = accept(this.#ballot, attempt);
-    if (next === undefined || attempt.lives?.includes(this.life) === false) return false;
+    if (next === undefined || !attempt.lives.includes(this.life)) return false;
     if (next !== this.#ballot && this.#isTooEarly(attempt.electorate.votes, believedForMs)) return false;
     const wasBlank = isBlank(this.#ballot);
     this.#ballot = next;

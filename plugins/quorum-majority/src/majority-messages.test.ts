@@ -26,12 +26,12 @@ const id = fc.uuid();
 const believedForMs = fc.nat(60_000);
 const message: fc.Arbitrary<MajorityMessage> = fc.oneof(
   fc.record({ op: fc.constant("ask" as const), id, side: fc.array(name, { maxLength: 5 }), believedForMs }),
-  fc.record({ op: fc.constant("answer" as const), id, ballot, seenAll: fc.boolean() }),
+  fc.record({ op: fc.constant("answer" as const), id, ballot, seenAll: fc.boolean(), life: id }),
   fc.record({
     op: fc.constant("try" as const),
     id,
     believedForMs,
-    attempt: fc.record({ electorate, over: ballot }),
+    attempt: fc.record({ electorate, over: ballot, lives: fc.array(id, { maxLength: 5 }) }),
   }),
   fc.record({ op: fc.constant("accepted" as const), id }),
   fc.record({ op: fc.constant("settled" as const), electorate }),

@@ -39,13 +39,13 @@ const ballot = v.pipe(
   v.object({ settled: v.optional(electorate), open: v.pipe(v.array(electorate), v.maxLength(MAX_OPEN + 1)) }),
   v.transform(({ settled, open }): Ballot => ({ settled, open })),
 );
-const attempt = v.object({ electorate, over: ballot, lives: v.optional(side) });
+const attempt = v.object({ electorate, over: ballot, lives: side });
 
 const MajorityMessage = v.variant("op", [
   /** A question to the nodes in `side`. */
   v.object({ op: v.literal("ask"), id, side, believedForMs }),
   /** `seenAll`: all nodes have been present at the same time since the cluster's start, as this node has seen or heard from another node. */
-  v.object({ op: v.literal("answer"), id, ballot, seenAll: v.boolean(), life: v.optional(name) }),
+  v.object({ op: v.literal("answer"), id, ballot, seenAll: v.boolean(), life: name }),
   v.object({ op: v.literal("try"), id, believedForMs, attempt }),
   v.object({ op: v.literal("accepted"), id }),
   /** All members have accepted the electorate. */

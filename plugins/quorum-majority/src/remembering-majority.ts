@@ -35,7 +35,7 @@ export interface RememberingInit {
   readonly log: Logger;
 }
 
-type Answered = Ballot & { readonly life: string | undefined };
+type Answered = Ballot & { readonly life: string };
 /** The ballots of the nodes that answered, including this node. */
 type Ballots = ReadonlyMap<string, Answered>;
 
@@ -149,7 +149,7 @@ export class RememberingMajority implements Quorum, Startable {
     )
       return;
     this.#isTrying = true;
-    const lives = [...ballots.values()].flatMap(({ life }) => life ?? []);
+    const lives = [...ballots.values()].map(({ life }) => life);
     void this.#try({ ...attemptOf(votes, known), lives }, believedForMs).finally(
       () => (this.#isTrying = false),
     );

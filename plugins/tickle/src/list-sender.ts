@@ -5,7 +5,7 @@ import { Changes, changesBetween, type ConnectionList } from "./connection-list.
 
 /** An update without changes is sent this often, and shows whether the peer has lost its copy, as by `restart-daemon`. */
 export const CONFIRM_EVERY_MS = 10_000;
-/** Exponential backoff after a failure. An older peer fails every time. */
+/** Exponential backoff after a failure. A peer without the plugin fails every time. */
 const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 60_000;
 

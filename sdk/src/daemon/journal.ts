@@ -24,7 +24,7 @@ export interface JournalEntry {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** The entry as a sentence that begins with its node. It is masked, because an older version may have written the entry. */
+/** The entry as a sentence that begins with its node. Secrets in it are masked. */
 export function entrySentence(entry: JournalEntry): string {
   const { name, fields } = typed(entry);
   const atMs = name === "daemon.died" ? Date.parse(fields.lastSignAt ?? "") : Number.NaN;

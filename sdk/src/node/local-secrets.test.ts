@@ -22,7 +22,7 @@ it.each([
   expect(await readSecret(await fileWith(bytes), LOCAL_SECRETS)).toBe("pä ss ");
 });
 
-it("reads a key as earlier releases do", async () => {
+it("reads a key as it is written", async () => {
   const file = await fileWith(Buffer.from("k\xe4y\n\n", "latin1"));
   expect(await readSecret(file, LOCAL_KEYS)).toBe("k\uFFFDy\n");
 });

@@ -50,12 +50,12 @@ async function measure(lab: Lab): Promise<string> {
   return `${(100 * share).toFixed(2)} % of a core, ${sumOf(lab, ownMb).toFixed(0)} MB`;
 }
 
-const launcher = await releasedLauncher("1.1.0");
+const launcher = await releasedLauncher("1.2.0");
 const versions: readonly LabOptions[] = [
   {},
   { launcher, programs: [programAt(launcher)], carriesFragments: true },
 ];
-const rows = [["", "this version", "1.1.0"]];
+const rows = [["", "this version", "1.2.0"]];
 for (const service of process.argv.length > 2 ? process.argv.slice(2) : ["nginx", "postgresql"]) {
   const labs: Lab[] = [];
   try {

@@ -34,7 +34,7 @@ export class NativeLab {
   lastRefusal = "";
   private writers = 0;
 
-  private constructor(
+  constructor(
     readonly lab: Lab,
     /** The directories of the programs and of the data. */
     readonly programs: string,

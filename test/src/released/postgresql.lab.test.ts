@@ -1,7 +1,7 @@
 // Today's program on the PostgreSQL clusters that 1.1.0 and 1.2.0 left on disk.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { ADDRESS } from "../databases/database.js";
 import { NativeLab } from "../databases/native-lab.js";
@@ -58,44 +58,38 @@ function clientOf(lab: Lab) {
 }
 
 describeInLab("the PostgreSQL cluster of an earlier release", () => {
-  it.runIf(CAN_RUN).each([
-    ["1.1.0", "every node is upgraded", []],
-    ["1.1.0", "one node is not upgraded", ["alpha"]],
-    ["1.2.0", "every node is upgraded", []],
-  ] as const)(
-    "serves the rows of %s and fails over when %s",
-    async (version, _, notUpgraded) => {
-      const released = programAt(await releasedLauncher(version));
-      const lab = await openStored(version);
-      const { sql, answers } = clientOf(lab);
-      for (const name of notUpgraded) lab.node(name).become(released);
-      await lab.start();
-      await answers("select count(*) from rows", "101");
-      await answers(WAITED_FOR, "2");
-      expect(await sql("create table upgraded as select * from rows")).toBe("");
+  it.runIf(CAN_RUN)("serves the rows of 1.1.0, and fails over", { timeout: 1_000_000 }, async () => {
+    const lab = await openStored("1.1.0");
+    const { sql, answers } = clientOf(lab);
+    await lab.start();
+    await answers("select count(*) from rows", "101");
+    await answers(WAITED_FOR, "2");
+    expect(await sql("create table upgraded as select * from rows")).toBe("");
 
-      const [primary = ""] = lab.holdersOf(ADDRESS);
-      await lab.inject({ kind: "power-off", node: primary });
-      await answers("select count(*) from upgraded", "101");
-      expect(await sql("delete from upgraded")).toBe("");
-      expect(lab.holdersOf(ADDRESS).filter((name) => name !== primary)).toHaveLength(1);
-    },
-    1_000_000,
-  );
+    const [primary = ""] = lab.holdersOf(ADDRESS);
+    await lab.inject({ kind: "power-off", node: primary });
+    await answers("select count(*) from upgraded", "101");
+    expect(await sql("delete from upgraded")).toBe("");
+    expect(lab.holdersOf(ADDRESS).filter((name) => name !== primary)).toHaveLength(1);
+  });
 
   it.runIf(CAN_RUN)(
-    "is upgraded from 1.2.0 node by node, and then admits its roles only from the nodes",
+    "is upgraded from 1.2.0 under writes, and loses no row",
+    { timeout: 1_000_000 },
     async () => {
       const released = programAt(await releasedLauncher("1.2.0"));
       const lab = await openStored("1.2.0");
       const { sql, answers } = clientOf(lab);
+      const native = new NativeLab(lab, dirname(PSQL), "/var/lib/postgresql/15/main");
       const isWhole = async (): Promise<void> => {
-        await answers(WAITED_FOR, "2");
-        for (const name of lab.names)
-          await expect.poll(() => lab.run(name, "status", "--check"), SOON).toMatchObject({ code: 0 });
+        await native.whole();
+        await native.writesAgain();
       };
       for (const node of lab.nodes) node.become(released);
       await lab.start();
+      await answers(WAITED_FOR, "2");
+      expect(await sql("create table numbers (n int primary key)")).toBe("");
+      native.write();
       await isWhole();
       const [primary = ""] = lab.holdersOf(ADDRESS);
       const [first = "", last = ""] = lab.names.filter((name) => name !== primary);
@@ -106,7 +100,7 @@ describeInLab("the PostgreSQL cluster of an earlier release", () => {
       for (const name of [first, primary, last]) {
         await lab.inject({ kind: name === first ? "stop" : "kill", node: name });
         lab.node(name).become("systole");
-        await lab.node(name).start();
+        await lab.start([name]);
         await isWhole();
       }
       await expect
@@ -121,43 +115,15 @@ describeInLab("the PostgreSQL cluster of an earlier release", () => {
           .poll(() => node.shell(`runuser -u postgres -- ${PSQL} -XAt ${settings}`), SOON)
           .toMatch(/^\*\n-1/);
       }
+      await expect.poll(() => lab.run(primary, "status", "--check"), SOON).toMatchObject({ code: 0 });
       expect(copiesMade()).toEqual(before);
-      await isWhole();
-      expect([
-        await sql("select pg_postmaster_start_time()"),
-        await sql("select count(*) from rows"),
-      ]).toEqual([started, "101"]);
-    },
-    1_000_000,
-  );
+      expect(await sql("select pg_postmaster_start_time()")).toBe(started);
 
-  it.runIf(CAN_RUN)(
-    "changes between the names of nodes and of copies while it serves",
-    async () => {
-      const released = programAt(await releasedLauncher("1.1.0"));
-      const native = await NativeLab.open({ nodes: NODES });
-      const { lab } = native;
-      onTestFinished(() => lab.close());
-      native.write();
-      for (const [program, names] of [
-        [released, /\("\w+", "\w+"\)/],
-        ["systole", /\("\w+\/\w+", "\w+\/\w+"\)/],
-      ] as const) {
-        for (const node of lab.nodes) {
-          await lab.inject({ kind: "stop", node: node.name });
-          node.become(program);
-          await node.start();
-          await native.whole();
-          await native.writesAgain();
-        }
-        const inForce = async () => native.sql(await native.whole(), "show synchronous_standby_names");
-        await expect.poll(inForce, { timeout: 60_000 }).toMatch(names);
-      }
+      await lab.inject({ kind: "power-off", node: primary });
+      await native.whole([first, last]);
+      await native.writesAgain();
       expect(await native.lostRows()).toEqual([]);
-      expect(lab.nodes.map((node) => node.logTail(1e6).split("replica.copied").length - 1)).toEqual([
-        0, 1, 1,
-      ]);
+      expect(await sql("select count(*) from rows")).toBe("101");
     },
-    1_000_000,
   );
 });

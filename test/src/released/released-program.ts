@@ -1,4 +1,4 @@
-// The program of a release, built from the history of this repository, as a program that the lab can run.
+// The program of the last release, built from the history of this repository, as a program that the lab can run.
 import { execFile } from "node:child_process";
 import {
   existsSync,
@@ -17,16 +17,8 @@ import { licensedNode } from "../lab/licensed-node.js";
 import { PROGRAMS, type ClusterProgram } from "../lab-kit/programs.js";
 import { ROOT } from "./surface.js";
 
-const COMMITS = {
-  "0.1.0": "bd1f5bc83c0a1a84699a04b9c75543f6a937d4fe",
-  "1.0.0": "c15ba62cb8d8e9fcc052fca00564e5c25d395b0d",
-  /** It also calls itself 1.0.0. */
-  ae89503: "ae89503d8d7a138c0429b0f07d8a463f255edfa9",
-  "1.1.0": "83fadaa2f543a557f70c68f8c50a69e8dcd13d2c",
-  "1.2.0": "cf0ec13d63084e506d4e01a9720c605f51948b32",
-} as const;
+const COMMITS = { "1.2.0": "cf0ec13d63084e506d4e01a9720c605f51948b32" } as const;
 export type Release = keyof typeof COMMITS;
-export const RELEASES = Object.keys(COMMITS) as readonly Release[];
 /** Below node_modules, so that a second run need not build again and `npm ci` removes it. */
 const CACHE = join(ROOT, "node_modules/.cache/systole-released");
 const TIMEOUT_MS = 900_000;
@@ -76,8 +68,8 @@ export async function releasedLauncher(release: Release): Promise<string> {
   return join(await releasedCheckout(COMMITS[release]), "bin/systole");
 }
 
-/** The Debian package of a release, as that builds it. That of 1.0.0 has no runtime, and that of ae89503 has the running Node.js. */
-export async function releasedDebianPackage(release: Exclude<Release, "0.1.0">): Promise<string> {
+/** The Debian package of a release, as that builds it. */
+export async function releasedDebianPackage(release: Release): Promise<string> {
   const finished = join(CACHE, `systole_${release}.deb`);
   if (existsSync(finished)) return finished;
   mkdirSync(CACHE, { recursive: true });

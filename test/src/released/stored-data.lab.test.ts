@@ -10,7 +10,6 @@ import { Lab } from "../lab-kit/lab.js";
 import { LAUNCHER } from "../lab-kit/programs.js";
 import { labParent } from "../lab-kit/requirements.js";
 import { waitFor } from "../lab-kit/wait.js";
-import { RELEASES } from "./released-program.js";
 import { ROOT } from "./surface.js";
 
 /** The host numbers that the stored configurations give to the nodes. */
@@ -21,6 +20,7 @@ const HOSTS: Readonly<Record<string, number>> = {
   bravo: 222,
   charlie: 223,
 };
+const RELEASES = ["0.1.0", "1.0.0", "ae89503", "1.1.0", "1.2.0"];
 const STATE = "/var/lib/systole";
 const PATIENCE_MS = 60_000;
 
@@ -118,7 +118,9 @@ async function knownNow(node: LabNode, directory: string): Promise<object> {
   const record = (await askStatus(node.host))?.record;
   return {
     record,
-    drills: drillsIn(JSON.parse(await run(node, "drill", "--list", "--json")) as object, node.name),
+    drills: existsSync(join(directory, "says/drills.json"))
+      ? drillsIn(JSON.parse(await run(node, "drill", "--list", "--json")) as object, node.name)
+      : [],
   };
 }
 
@@ -156,12 +158,14 @@ describeInLab("data of the releases", () => {
     "of %s is read and carried on",
     async (cluster) => {
       const nodes = await open(cluster);
-      for (const node of nodes) {
-        const journal = readFileSync(join(data, cluster, node.name, "state/journal/journal.jsonl"), "utf8");
-        const events = (await run(node, "events", "--json")).trimEnd().split("\n");
-        expect(events).toHaveLength(journal.match(/^\{"seq":.*\}$/gm)?.length ?? 0);
-      }
       await lab?.start();
+      const [first] = nodes as [LabNode];
+      const journal = readFileSync(join(data, cluster, first.name, "state/journal/journal.jsonl"), "utf8");
+      const entries = (journal.match(/^\{"seq":.*\}$/gm) ?? []).map((line) => JSON.parse(line) as object);
+      const events = (await run(first, "events", "--json", "--node", first.name)).trimEnd().split("\n");
+      expect(events.slice(0, entries.length).map((line) => JSON.parse(line) as object)).toMatchObject(
+        entries,
+      );
       for (const node of nodes) {
         const from = join(data, cluster, node.name);
         const status = await settledStatus(node, nodes.length);
@@ -173,6 +177,7 @@ describeInLab("data of the releases", () => {
         const generation = status.nodes.find(({ name }) => name === node.name)?.generation;
         expect(generation).toBeGreaterThan(Number(stored(from, "generation")));
         expect(node.read(`${STATE}/uuid`)).toBe(readFileSync(join(from, "state/uuid"), "utf8"));
+        expect(node.read(`${STATE}/format`)).toBe("1\n");
         await expect.poll(() => knownNow(node, from)).toMatchObject(knownThen(from));
       }
     },

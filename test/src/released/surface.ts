@@ -1,6 +1,6 @@
 // The public surface of this checkout as lines of text, one thing a line: commands with their arguments and options, exit codes, programs, fields of
-// `systole status --json`, keys of systole.yaml, and what each package exports. test/released/surface.txt has those of the last release.
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+// `systole status --json`, keys of systole.yaml, and what the SDK and the witness export. test/released/surface.txt has those of the last release.
+import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runCommandLine } from "@systole/daemon";
@@ -125,23 +125,13 @@ function referred(whole: Schema, reference: string): unknown {
 
 interface Manifest {
   readonly name: string;
-  readonly private?: boolean;
-  readonly workspaces?: readonly string[];
   readonly exports?: Readonly<Record<string, string | { readonly types?: string }>>;
 }
 
-/** Packages, their entry points, and the names that these export, as the compiler sees the published declarations. */
+/** The entry points of the promised packages, and the names that these export, as the compiler sees the published declarations. */
 function exportLines(): readonly string[] {
-  const { workspaces = [] } = json("package.json") as Manifest;
-  const places = workspaces.flatMap((place) =>
-    place.endsWith("/*")
-      ? readdirSync(join(ROOT, place.slice(0, -2))).map((name) => place.slice(0, -1) + name)
-      : [place],
-  );
-  const entries = places
-    .filter((place) => existsSync(join(ROOT, place, "package.json")))
+  const entries = ["sdk", "witness"]
     .map((place) => ({ place, manifest: json(`${place}/package.json`) as Manifest }))
-    .filter(({ manifest }) => manifest.private !== true)
     .flatMap(({ place, manifest }) =>
       Object.entries(manifest.exports ?? {}).map(([entry, target]) => ({
         id: manifest.name + entry.slice(1),
@@ -152,9 +142,9 @@ function exportLines(): readonly string[] {
   const program = ts.createProgram(files, {
     module: ts.ModuleKind.NodeNext,
     moduleResolution: ts.ModuleResolutionKind.NodeNext,
-    target: ts.ScriptTarget.ES2023,
-    skipLibCheck: true,
-    types: ["node"],
+    // Only names are needed.
+    noLib: true,
+    types: [],
   });
   return entries.flatMap(({ id, file }) => [
     `package ${id}`,

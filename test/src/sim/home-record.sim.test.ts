@@ -209,16 +209,28 @@ describe("beside a peer without a record", () => {
     engine.step = (input, nowMs, wallMs) => step(without(input), nowMs, wallMs);
   }
 
+  it("that runs an unsupported release, says so once, and takes none of its groups", () => {
+    boot();
+    const before = places();
+    hide("alpha", "wire", "systole-record");
+    expect(placesAfter(5 * DEAD_MS)).toBe(before);
+    expect(cluster.view("alpha").problems).toEqual([
+      expect.stringMatching(/^bravo .* upgrade it to 1.2 first$/),
+    ]);
+    expect(cluster.view("alpha").nodes[1]).toMatchObject({ name: "bravo", state: "active" });
+    expect(cluster.events.filter(({ event }) => event.name === "node.unsupported")).toHaveLength(1);
+  });
+
   it.each([
-    ["an older Systole", ["wire", "systole-record"]],
-    ["heartbeat", ["wire", "systole-record", "systole"]],
-  ])("that runs %s, the record is suspended, and requests name the peer", (program, fields) => {
+    ["another policy", ["systole-record"], "bravo does not share"],
+    ["heartbeat", ["wire", "systole-record", "systole"], "bravo runs heartbeat"],
+  ])("that runs %s, the record is suspended, and requests name the peer", (_, fields, words) => {
     boot();
     record(mode("alpha", "standby"));
     restartAll();
     for (const name of cluster.names) hide(name, ...fields);
     cluster.until(() => places() === "alpha bravo" && cluster.stable(), 60_000, "both groups run at home");
-    const reason = expect.stringContaining(`bravo runs ${program}`);
+    const reason = expect.stringContaining(words);
     expect(ask("alpha", { kind: "record", change: MAINTAIN_WEB })).toEqual({ ok: false, reason });
     expect(cluster.view("alpha").suspended).toMatchObject({
       why: reason,

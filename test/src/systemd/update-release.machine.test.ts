@@ -20,7 +20,7 @@ async function findingsOn(machine: Machine): Promise<readonly string[]> {
 }
 
 beforeAll(async () => {
-  const released = await releasedDebianPackage("ae89503");
+  const released = await releasedDebianPackage("1.2.0");
   const deb = builtPackage("deb");
   site = await Site.open(12);
   all = await bootThree(site);

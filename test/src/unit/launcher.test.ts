@@ -12,7 +12,7 @@ const FILES = {
   "ha.cf": "node alone other\nbcast eth0\nkeepalive 1\ndeadtime 10\ninitdead 20\nauto_failback on\n",
   haresources: "alone 192.0.2.7/24/lo\n",
   "systole.yaml": "plugins: [{ use: ./outside }, { use: ./bare }]\nnotifiers: [outside, bare]\n",
-  ...notifier("outside", "^0.1.0"),
+  ...notifier("outside", "^1.0.0"),
   ...notifier("bare", "^1.0.0"),
 };
 

@@ -170,7 +170,7 @@ class Arbiter implements PolicyMachine {
       .filter((name) => reached.get(name)?.placed?.status?.supports === name)
       .toSorted((one, other) => votesFor(other) - votesFor(one));
     // It cannot tell whether its side has the quorum, so it never vouches that its record is the latest.
-    const fixed = { isApart: true, awaitsFence: false, hasSmallFrames: false, follows: -1 };
+    const fixed = { isApart: true, awaitsFence: false, follows: -1 };
     keeper.observe({ ...fixed, coordinator, nodes: names, reached: names, isActive });
     for (let step = 0; step < KEEPER_STEPS; step += 1) keeper.step(nowMs);
     return reached.get(coordinator ?? names[0] ?? "");
@@ -187,7 +187,14 @@ class Arbiter implements PolicyMachine {
   private publish(report: NodeReport, leader: Peer | undefined, isAnswer: boolean): readonly PolicyOutput[] {
     const stamp = this.keeper.stamp();
     const status = { ...this.keeper.status(), configured: leader?.placed?.status?.configured ?? "" };
-    const placed = { stamp, status, settled: 0, scores: {}, follows: stamp.version, agents: undefined };
+    const placed = {
+      stamp,
+      status,
+      settled: 0,
+      scores: {},
+      follows: stamp.version,
+      agents: { attributes: {}, roles: [], calls: [], answers: [] },
+    };
     const fields = { [REPORT_FIELD]: encodeReport(report), [PLACEMENT_FIELD]: encodePlacementStatus(placed) };
     const text = JSON.stringify(fields);
     if (text === this.published && !isAnswer) return [];

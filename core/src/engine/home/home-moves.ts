@@ -135,7 +135,7 @@ function outcomeOf({ verb, moves }: Moves, world: World, isLate: boolean): Answe
   for (const { group, to } of moves) {
     const { claim } = group;
     // Compares the owner and not the epoch, because another claim with the same epoch may have won.
-    if (claim.owner !== to && group.move?.to !== to) {
+    if (claim.owner !== to) {
       return {
         ok: false,
         reason: `${group.spec.key} went to ${claim.owner ?? "no node"} instead: ${group.why.text}`,

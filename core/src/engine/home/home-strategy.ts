@@ -202,7 +202,9 @@ export class HomeStrategy extends PlacementStrategy {
     const change = recordedBy(request, self, () => view().groups, successorOf);
     if (change !== undefined && this.suspension !== undefined)
       return {
-        change: { refused: `${this.suspension}; this needs the present Systole on every living node` },
+        change: {
+          refused: `${this.suspension}; this needs Systole with the same policy on every living node`,
+        },
       };
     if (request.kind !== "record" || request.recordOnly === true) return { change };
     const asked = request.change;
@@ -221,11 +223,9 @@ export class HomeStrategy extends PlacementStrategy {
       // A brief report comes without the other fields.
       else if (!withoutRecord.has(from) && decodeReport(message) !== undefined) withoutRecord.add(from);
     }
-    const [older] = withoutRecord;
+    const [other] = withoutRecord;
     if (heartbeat !== undefined) this.suspension = `${heartbeat} runs heartbeat, which has no cluster record`;
-    else
-      this.suspension =
-        older && `${older} runs an older Systole or another policy, and does not share the cluster record`;
+    else this.suspension = other && `${other} does not share the cluster record`;
   }
 }
 

@@ -194,11 +194,11 @@ export class Order {
     const { runner, spec, claim } = group;
     const owner = peerOf(this.world, claim.owner ?? "");
     if (runner.keepsServing() || (owner?.state === "active" && owner.report === undefined)) return true;
-    // A node that does not hand the group over reports it as stopping, unless its version is older.
+    // A node that does not hand the group over reports it as stopping.
     const isWhole = spec.copyOf === undefined && runner.handover.isWhole();
     if (isWhole && group.state() === "started") return true;
     return this.world.peers.filter(isLive).some(({ report }) => {
-      if (report?.serves === undefined) return false;
+      if (report === undefined) return false;
       return (
         isAmong(spec.key, report.serves) || (isWhole && report.groups.get(spec.key)?.state === "started")
       );

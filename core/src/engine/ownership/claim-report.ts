@@ -42,7 +42,7 @@ export function sameClaim(left: Claim, right: Claim): boolean {
 /** The field that holds the node's whole state, as a line of JSON. */
 export const REPORT_FIELD = "systole";
 const REPORT_VERSION = 1;
-/** Older nodes ignore a field with this version. */
+/** Tells the brief form from a whole report. */
 const BRIEF_VERSION = 2;
 
 export interface GroupReport {
@@ -84,13 +84,13 @@ export interface NodeReport {
   readonly quorum?: "answers" | "silent";
   /** Nodes to which this node has left all groups: it starts none before one of them reports that it can take groups. */
   readonly givesWayTo?: readonly string[];
-  /** Groups that the reporting node has prepared to take over. Undefined: its version cannot prepare groups. */
+  /** Groups that the reporting node has prepared to take over. */
   readonly prepared?: readonly string[];
   /** By group: the node that the reporting node invites to prepare it. */
   readonly moves?: ReadonlyMap<string, string>;
-  /** Groups that serve users there although they are not `started`, so that their followers run on. Undefined: it has version 1.0 or older. */
+  /** Groups that serve users there although they are not `started`, so that their followers run on. */
   readonly serves?: readonly string[];
-  /** The result of `relayedStops`. Versions before 1.2 neither send nor read it. */
+  /** The result of `relayedStops`. */
   readonly relayed?: readonly string[];
   readonly groups: ReadonlyMap<string, GroupReport>;
 }
@@ -123,7 +123,7 @@ const CAUSES: readonly GroupCause[] = [
   "protocol",
 ];
 const LONGEST_REASON = 200;
-/** An obstacle sets `exhausted` too, so that nodes of version 1.0 agree on which node comes last. `obstacleOnly` takes that back. */
+/** An obstacle sets `exhausted` too, and `obstacleOnly` takes that back: 1.2 reads the flags this way. */
 const FLAGS = {
   failed: 1,
   exhausted: 2,
@@ -340,8 +340,7 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
   if (typeof key !== "string" || !isCount(epoch) || typeof owner !== "string") return undefined;
   const known = STATES.find((candidate) => candidate === state);
   if (known === undefined || !isCount(flags)) return undefined;
-  // Version 1.0 and earlier do not mask the output of agents.
-  const [whyText = "", reasonText] = [why, reason].map((text) => (isText(text) ? withoutSecrets(text) : ""));
+  const [whyText = "", reasonText] = [why, reason].map((text) => (isText(text) ? text : ""));
   return [
     key,
     {

@@ -43,8 +43,6 @@ export class GroupClaim {
   failbackAtMs: number | undefined;
   why: Reason = because("first-start", [], "first start");
   waiting: Reason | undefined;
-  /** A claim that waits because the owner has an older version (older-owners.ts). A new claim ends this. */
-  move: PlannedMove | undefined;
   /** Why the group stays stopped on every node under this claim, as a sentence. */
   down: string | undefined;
   /** Why this node cannot serve the group, for a cause outside it. */
@@ -139,7 +137,6 @@ export class GroupClaim {
 
   accept(claim: Claim, why: Reason): void {
     this.claim = claim;
-    this.move = undefined;
     if (claim.owner !== undefined) this.holders.add(claim.owner);
     this.down = undefined;
     this.why = why;
@@ -313,7 +310,7 @@ export class GroupClaim {
 
   /** The node that this one invites to prepare the group. */
   invites(): string | undefined {
-    return this.runner.handover.stage === "offered" ? this.claim.owner : this.move?.to;
+    return this.runner.handover.stage === "offered" ? this.claim.owner : undefined;
   }
 
   /** The state on this node, as the others are told. */
@@ -351,7 +348,7 @@ export class GroupClaim {
   isCalm(nowMs: number): boolean {
     if (this.isRetired || this.runner.handover.stage !== "none") return false;
     const isSecondHand = nowMs < (this.secondHandAtMs ?? -Infinity) + LIMITS.secondHandClaimMs;
-    return !isSecondHand && (this.failedAtMs ?? this.conflict ?? this.move) === undefined;
+    return !isSecondHand && (this.failedAtMs ?? this.conflict) === undefined;
   }
 
   /** Without the deadline of the runner. */
@@ -360,16 +357,6 @@ export class GroupClaim {
       this.failbackAtMs !== undefined && this.failbackAtMs > nowMs ? this.failbackAtMs : Infinity;
     return Math.min(this.againAtMs, failbackAtMs);
   }
-}
-
-/** A claim that this node makes when its owner is prepared. */
-export interface PlannedMove {
-  readonly to: string;
-  readonly why: Reason;
-  /** The claim is made at this time even if the owner is not prepared. */
-  readonly untilMs: number;
-  /** An operator requested the move, so it does not depend on the rules of placement. */
-  readonly isRequested: boolean;
 }
 
 /** What `decideGroup` knows about one group. */

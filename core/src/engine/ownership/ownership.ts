@@ -18,7 +18,6 @@ import { decideGroup } from "./decide.js";
 import type { Director } from "./director.js";
 import { GivingWay } from "./giving-way.js";
 import type { GroupClaim } from "./group-claim.js";
-import { delayed, planMove } from "./older-owners.js";
 import { PlannedChanges } from "./planned-change.js";
 import { ReportPublisher } from "./report-publisher.js";
 import { raceAgainst, SilentNodes } from "./silent-nodes.js";
@@ -193,15 +192,9 @@ export class Ownership implements Protocol {
   }
 
   /** Makes a claim with a higher epoch than every claim that this node knows. */
-  private claim(group: GroupClaim, owner: string | undefined, why: Reason): void {
+  claim(group: GroupClaim, owner: string | undefined, why: Reason): void {
     group.take(owner, why);
     this.verdicts.claimed(group);
-  }
-
-  /** Gives a group to a node. */
-  move(group: GroupClaim, to: string, why: Reason, world: World): void {
-    group.move = planMove(group, { owner: to, why }, world, true);
-    if (group.move === undefined) this.claim(group, to, why);
   }
 
   /** This node was suspended or isolated: the reports that it heard before are out of date. */
@@ -405,7 +398,7 @@ class GroupDecisions {
   private decide(group: GroupClaim, world: World, nowMs: number): boolean {
     const { askable, answer } = group.elsewhere;
     const facts = group.facts(nowMs, askable ? answer : this.answerOfOthers);
-    const byClaims = delayed(decideGroup(facts, world, this.init.director), group, world);
+    const byClaims = decideGroup(facts, world, this.init.director);
     const isSettled = byClaims.claim === undefined && byClaims.yieldTo === undefined && !byClaims.renews;
     const decision = isSettled ? this.changes.advance(group, byClaims, world) : byClaims;
     group.settle(decision, nowMs);

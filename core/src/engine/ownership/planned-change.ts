@@ -292,7 +292,7 @@ export function isLossless(
   terms: HandoverTerms,
 ): boolean {
   const report = reportOn(group, from, world);
-  if (report === undefined || !isSound(group, report) || isTooOld(from, world)) return false;
+  if (report === undefined || !isSound(group, report)) return false;
   if (why !== undefined && isEmergency(why, from)) return false;
   return group.runner.handover.isWhole() && obstacleTo(group, to, world, terms) === undefined;
 }
@@ -327,7 +327,6 @@ function obstacleTo(group: GroupClaim, to: string, world: World, terms: Handover
   if (terms.demotion(group) !== undefined && !handover.servesByItself())
     return "it follows a primary, which cannot run on two nodes";
   if (first !== undefined && first.canHandOver !== true) return unableText(first);
-  if (isTooOld(to, world)) return `the version of Systole on ${to} cannot prepare it`;
   const isLate = world.nowMs >= handover.untilMs;
   const awaitsFence = world.mustBeFenced.size > 0 && !world.leaving;
   if (isLate && handover.isIn("offered") && !awaitsFence) return `${to} has not prepared it in time`;
@@ -336,22 +335,14 @@ function obstacleTo(group: GroupClaim, to: string, world: World, terms: Handover
   return terms.obstacle(group);
 }
 
-/** The node has a version without planned changes. */
-function isTooOld(node: string, world: World): boolean {
-  const report = peerOf(world, node)?.report;
-  return report !== undefined && report.prepared === undefined;
-}
-
 function unableText({ name, isAddress }: Pick<GroupMember, "name" | "isAddress">): string {
   if (isAddress === true) return `the handover of ${name} is turned off, or its agent has none`;
   return `${name} must stop before it starts on another node, which cuts the connections that need it; if it may run on two nodes for a moment, set \`handover: true\` for it`;
 }
 
-function isInvited({ spec, move, isRetired }: GroupClaim, { self, peers, leaving }: World): boolean {
+function isInvited({ spec, isRetired }: GroupClaim, { self, peers, leaving }: World): boolean {
   if (leaving || isRetired) return false;
-  return (
-    move?.to === self || peers.some((peer) => isLive(peer) && peer.report?.moves?.get(spec.key) === self)
-  );
+  return peers.some((peer) => isLive(peer) && peer.report?.moves?.get(spec.key) === self);
 }
 
 /** The node to which the group was released has not started it yet, and still may. If that node has died, the group may come back here. */

@@ -91,7 +91,6 @@ export abstract class PlacementStrategy implements RecordFacts {
   private settled = 0;
   private follows = 0;
   /** A node that needs the whole record in one datagram. */
-  private olderNode: string | undefined;
   /** Until when changed resources wait for the claims that follow from a new configuration. */
   private changesHeldUntilMs: number | undefined;
   /** Of the present step. */
@@ -260,8 +259,7 @@ export abstract class PlacementStrategy implements RecordFacts {
   }
 
   /** Called before groups are decided. */
-  prepare(owned: Owned, nodes: readonly NodeView[], nowMs: number): void {
-    this.olderNode = nodes.find(({ older }) => older)?.name;
+  prepare(owned: Owned, _nodes: readonly NodeView[], nowMs: number): void {
     this.keeper.step(nowMs);
     this.upkeep.step(this.record(), owned.groups, nowMs);
   }
@@ -361,7 +359,6 @@ export abstract class PlacementStrategy implements RecordFacts {
       awaitsFence: mustBeFenced.size + rivals.size > 0,
       isApart: !active || (standing.take === "no" && !isAsking),
       follows: this.follows,
-      hasSmallFrames: this.olderNode !== undefined,
     });
   }
 
@@ -377,7 +374,7 @@ export abstract class PlacementStrategy implements RecordFacts {
     const next = changedRecord(record, judged);
     if (next === record) return judged;
     const obstacle =
-      overfull(record, next, this.olderNode) ??
+      overfull(record, next) ??
       (this.init.voting?.witnessRole === "only" ? tooLongForWitness(record, next) : undefined) ??
       (this.#owned && this.obstacleTo(judged, next, this.#owned));
     return obstacle === undefined ? judged : { refused: obstacle };

@@ -71,9 +71,7 @@ export class ByConsensus {
     const { around, copy } = this.init;
     return around
       .reached(nodes)
-      .some(
-        ({ stamp, status }) => compare(status?.committed, this.taken) > 0 && !isSame(stamp, copy.stamp()),
-      );
+      .some(({ stamp, status }) => compare(status.committed, this.taken) > 0 && !isSame(stamp, copy.stamp()));
   }
 
   /** Changes may have been committed that no peer can tell of. */
@@ -151,7 +149,7 @@ export class ByConsensus {
     const holders = this.replica.reports().filter(({ committed }) => compare(committed, position) >= 0);
     const isKnown = this.init.around
       .reached()
-      .every(({ status }) => compare(status?.committed, position) >= 0);
+      .every(({ status }) => compare(status.committed, position) >= 0);
     return isKnown && isMajority(this.taken?.voters ?? {}, holders);
   }
 
@@ -193,8 +191,6 @@ export class ByConsensus {
   /** Why consensus cannot begin, as a sentence. Undefined: it can. */
   whyNotBegun(filesAgree: boolean): string | undefined {
     const { around, copy, rule } = this.init;
-    const older = around.olderPeer();
-    if (older !== undefined) return `${older} runs an older Systole; upgrade it`;
     return (
       whyNoVoters(rule, around.members(copy.current).length) ??
       this.whoIsMissing() ??
@@ -233,14 +229,14 @@ export class ByConsensus {
     };
   }
 
-  /** The coordinator, unless its disk or its release keeps it from leading. */
+  /** The coordinator, unless its disk keeps it from leading. */
   private choice(isFailing: boolean): string | undefined {
     const { self, peers, situation } = this.init.around;
     const { coordinator, nodes, reached } = situation;
     if (coordinator === undefined) return undefined;
     const others = nodes.filter((name) => name === self || reached.includes(name));
     return [coordinator, ...others].find((name) =>
-      name === self ? !isFailing : peers.get(name)?.status?.isFailing === false,
+      name === self ? !isFailing : peers.get(name)?.status.isFailing === false,
     );
   }
 
@@ -249,7 +245,7 @@ export class ByConsensus {
     if (isQuorum(replica.prospect(), replica.reports())) return false;
     if (isEmpty(replica.prospect().accepted?.voters) && !this.isInForce())
       return this.whyNotBegun(filesAgree) === undefined;
-    return this.whoIsMissing() === undefined && (filesAgree || this.init.around.olderPeer() !== undefined);
+    return this.whoIsMissing() === undefined && filesAgree;
   }
 
   private whoIsMissing(): string | undefined {
@@ -257,10 +253,7 @@ export class ByConsensus {
     const { record } = this.isInForce()
       ? (this.replica.prospect().accepted?.value.kept ?? copy.kept)
       : copy.kept;
-    const nodes = around.lacking(
-      around.members(record),
-      ({ status }) => status === undefined || status.report !== undefined,
-    );
+    const nodes = around.lacking(around.members(record), ({ status }) => status.report !== undefined);
     const [node = this.replica.saved ? undefined : around.self] = nodes;
     if (node !== undefined) return `consensus begins when all nodes take part, and ${node} does not`;
     const witness = this.replica.witnesses.all.find(({ report }) => report === undefined);
@@ -289,7 +282,7 @@ export class ByConsensus {
         isMajority(taken?.voters ?? {}, level) ||
         around
           .reached()
-          .some(({ status }) => status?.isCurrent === true && compare(status.committed, taken) === 0)
+          .some(({ status }) => status.isCurrent === true && compare(status.committed, taken) === 0)
       );
     const unused = witnesses.filter(({ report, failure }) =>
       report === undefined ? failure?.isUnsupported : level.includes(report),
@@ -334,7 +327,7 @@ export class ByConsensus {
     const to = this.supports === around.self || !this.isInForce() ? undefined : this.writer();
     const offered = this.strayOffers.next(to === undefined || stray === undefined ? [] : [stray], nowMs);
     if (to === undefined || taken === undefined) return;
-    if (offered !== undefined) emit({ kind: "message.send", message: recordMessage(offered, false), to });
+    if (offered !== undefined) emit({ kind: "message.send", message: recordMessage(offered), to });
     const next = own.toSend(to, nowMs);
     if (next === undefined) return;
     const message = changeMessage(

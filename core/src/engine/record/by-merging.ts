@@ -130,14 +130,14 @@ export class ByMerging {
       stamp.version >= version && descendsFrom(copy.kept.line, stamp);
     const nodes = [{ stamp: copy.stamp(), status }, ...around.reached()];
     return (
-      nodes.every((node) => has(node.status?.isFailing === false ? node.status.saved : node.stamp)) &&
-      nodes.some((node) => node.status !== undefined && has(node.status.saved))
+      nodes.every((node) => has(node.status.isFailing ? node.stamp : node.status.saved)) &&
+      nodes.some((node) => has(node.status.saved))
     );
   }
 
   send(to?: string): void {
-    const { around, copy, emit } = this.init;
-    const message = recordMessage(copy.kept, around.situation.hasSmallFrames);
+    const { copy, emit } = this.init;
+    const message = recordMessage(copy.kept);
     emit({ kind: "message.send", message, ...(to !== undefined && { to }) });
   }
 
@@ -225,11 +225,7 @@ export class ByMerging {
   private readonly judge: Judge = (change, record) => {
     if (change.kind === "value")
       return { refused: "the cluster has no consensus; `systole record` shows why" };
-    const older = change.kind === "members" ? this.init.around.olderPeer() : undefined;
-    if (older === undefined) return this.init.judge(change, record);
-    return {
-      refused: `${older} runs an older Systole, which would forget the members; upgrade that node first`,
-    };
+    return this.init.judge(change, record);
   };
 
   /** Another node repeats its request until it has an answer. */

@@ -78,29 +78,20 @@ describe("a change of the cluster record", () => {
     expect(Object.keys(record.modes)).toEqual(["__proto__"]);
   });
 
-  it("is refused, with advice, when its part of the record is too long for an older node", () => {
-    const value = "x".repeat(250);
-    const names = Array.from({ length: 20 }, (_, index) => `name${index}`);
+  it("is refused, with advice, when its part of the record is too long", () => {
+    const value = "x".repeat(PLACEMENT_LIMITS.attributeCharacters);
+    const names = Array.from({ length: 250 }, (_, index) => `name${index}`);
     const add = (name: string): RecordChange => ({ kind: "attribute", node: "alpha", name, value });
     const full = after(...names.map(add));
-    expect(overfull(after(...names.slice(1).map(add)), full, "bravo")).toMatch(
-      /no room for more attributes.*upgrade Systole on bravo.*configuration/,
+    expect(overfull(after(...names.slice(1).map(add)), full)).toMatch(
+      /no room for more attributes.*configuration/,
     );
-    expect(overfull(EMPTY_RECORD, full)).toBeUndefined();
     expect(
-      overfull(full, changedRecord(full, { kind: "attribute", node: "alpha", name: "name1" }), "bravo"),
+      overfull(full, changedRecord(full, { kind: "attribute", node: "alpha", name: "name1" })),
     ).toBeUndefined();
     expect(
-      overfull(full, changedRecord(full, { kind: "mode", node: "alpha", mode: "standby" }), "bravo"),
+      overfull(full, changedRecord(full, { kind: "mode", node: "alpha", mode: "standby" })),
     ).toBeUndefined();
-  });
-
-  it("limits the configuration only while an older node is among the nodes", () => {
-    const most = PLACEMENT_LIMITS.olderConfigurationBytes;
-    const withText = (length: number) => ({ ...EMPTY_RECORD, configuration: "x".repeat(length) });
-    expect(overfull(EMPTY_RECORD, withText(10_000_000))).toBeUndefined();
-    expect(overfull(EMPTY_RECORD, withText(most - 2), "bravo")).toBeUndefined();
-    expect(overfull(EMPTY_RECORD, withText(most), "bravo")).toMatch(/bravo runs an older Systole.*has 36002/);
   });
 
   it.each([

@@ -66,9 +66,7 @@ export class Draft {
     if (refused !== undefined) return { changed: false, refused };
     const next = changedRecord(listed, change);
     if (next === listed) return { changed: false };
-    // An older node changes the nodes in the configuration without a change of the members.
-    const isListKept = this.around.olderPeer() === undefined;
-    this.write(isListKept ? next : withMemberNames(next, []), changeText(change), asked);
+    this.write(next, changeText(change), asked);
     return { changed: true };
   }
 
@@ -76,10 +74,7 @@ export class Draft {
     const { around, kept } = this;
     const { record, history } = kept;
     if (content === record) return;
-    const behind = around.lacking(
-      around.members(record),
-      ({ status }) => status !== undefined && isSame(status.saved, record),
-    );
+    const behind = around.lacking(around.members(record), ({ status }) => isSame(status.saved, record));
     const before = behind.length > 0 ? kept : { ...kept, history: sharedHistory(history, record.version) };
     const version =
       Math.max(record.version, ...[...around.peers.values()].map(({ stamp }) => stamp.version)) + 1;

@@ -39,12 +39,6 @@ export const readHistory: Read<History> = fields<History>({
   texts: listOf(fields({ mark: maybe(readMark), text })),
 });
 
-/** For the record of a release that keeps only the authors of its versions. */
-export function historyOfLine(line: readonly RecordStamp[]): History {
-  const seen = Object.fromEntries(line.map(({ by, version }) => [by, version]));
-  return { since: line.at(-1)?.version ?? 0, marks: {}, seen, texts: [] };
-}
-
 /** The history of a version that every node has. */
 export function sharedHistory({ seen }: History, version: number): History {
   const lives = Object.entries(seen).filter(([author]) => author.includes(" "));

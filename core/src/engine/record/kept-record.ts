@@ -2,14 +2,7 @@
 import { type ClusterRecord, EMPTY_RECORD, type RecordStamp, isRecord } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { attempt, count, fields, listOf, mapOf, name, object, type Read, text } from "../read-json.js";
-import {
-  extendedHistory,
-  type History,
-  historyOfLine,
-  type Mark,
-  readHistory,
-  withoutEndedConflicts,
-} from "./history.js";
+import { extendedHistory, type History, type Mark, readHistory, withoutEndedConflicts } from "./history.js";
 import { readRecord } from "./read-record.js";
 import { wishKey } from "./settings.js";
 
@@ -37,7 +30,7 @@ export const NOTHING_KEPT: KeptRecord = {
   line: [],
   applied: {},
   saidIn: {},
-  history: historyOfLine([]),
+  history: { since: 0, marks: {}, seen: {}, texts: [] },
 };
 
 export type DecodedRecord =
@@ -74,7 +67,7 @@ export function nextVersion(
 }
 
 /** Returns plain JSON. */
-export function encodeRecord(kept: Omit<KeptRecord, "history">): object {
+export function encodeRecord(kept: KeptRecord): object {
   return { schema: SCHEMA, ...stampOf(kept.record), ...kept };
 }
 
@@ -85,14 +78,13 @@ export const readStamp: Read<RecordStamp> = (value, place) => {
 };
 
 export const readKept: Read<KeptRecord> = (value, place) => {
-  const { record, line: written, applied, saidIn, history } = object(value, place);
-  const line = listOf(readStamp)(written, "line");
+  const { record, line, applied, saidIn, history } = object(value, place);
   return {
     record: readRecord(record),
-    line,
+    line: listOf(readStamp)(line, "line"),
     applied: mapOf(fields<ChangeId>({ life: name, number: count }))(applied, "applied"),
     saidIn: mapOf(count, text)(saidIn, "saidIn"),
-    history: history === undefined ? historyOfLine(line) : readHistory(history, "history"),
+    history: readHistory(history, "history"),
   };
 };
 

@@ -166,10 +166,8 @@ export class Leader {
     ]);
   }
 
-  /** None while a node of an older release must be able to follow the record. */
   private votersOf({ kept, rule }: Agreed, present: Voters): Voters {
     const { around, replica } = this.init;
-    if (around.olderPeer() !== undefined) return {};
     const heard = replica.reports().map(({ id }) => id);
     return chooseVoters(rule, { members: around.members(kept.record), gone: this.gone, heard, present });
   }

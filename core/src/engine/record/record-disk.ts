@@ -20,7 +20,7 @@ export interface Receipt {
 }
 
 export class RecordDisk {
-  /** The state that the host must save. It is another object only when it has changed. Releases without consensus read the record in it. */
+  /** The state that the host must save. It is another object only when it has changed. */
   state: unknown;
   private content: Content = { kept: NOTHING_KEPT, voter: undefined, stray: undefined };
   saved: Receipt = receiptOf(this.content, 0);

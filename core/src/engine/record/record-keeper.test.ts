@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { EMPTY_RECORD, textMessage, type PolicyOutput } from "../../ports/index.js";
+import { EMPTY_RECORD, textMessage, type PolicyOutput, type RecordStamp } from "../../ports/index.js";
 import { writeState, readState } from "../whole-state.js";
 import { RecordKeeper } from "./record-keeper.js";
 import { Keepers, stepAmong } from "./testkit/keepers.js";
@@ -138,7 +138,9 @@ describe("the cluster record", () => {
     nodes.run(100);
     const record = nodes.sent.at(-1) ?? textMessage({});
     const { keeper, outputs } = alone();
-    keeper.heard("bravo", { stamp: { version: 1, by: "alpha" }, status: undefined });
+    const hear = (stamp: RecordStamp): void =>
+      keeper.heard("bravo", { stamp, status: { ...keeper.status(), saved: stamp } });
+    hear({ version: 1, by: "alpha" });
     const ticket = keeper.change(standby("bravo"), 100);
     for (const atMs of [100, 150]) stepAmong(keeper, "alpha", ["bravo"], atMs);
     expect(outputs).toEqual([{ kind: "message.send", message: expect.anything(), to: "bravo" }]);
@@ -150,7 +152,7 @@ describe("the cluster record", () => {
     }
     expect(keeper.record()).toMatchObject({ version: 2, modes: { bravo: "standby", charlie: "standby" } });
     expect(keeper.outcome(ticket)).toBeUndefined();
-    keeper.heard("bravo", { stamp: keeper.stamp(), status: undefined });
+    hear(keeper.stamp());
     stepAmong(keeper, "alpha", ["bravo"], 170);
     expect(keeper.outcome(ticket)).toMatchObject({ ok: true, stamp: { version: 2, by: "alpha" } });
   });

@@ -235,7 +235,7 @@ export class RecordKeeper {
     if (!consensus.isInForce())
       merging.step(consensus.hasBegun() ? undefined : this.writer(), this.filesAgree(), nowMs);
     consensus.act(this.filesAgree(), nowMs);
-    const lacksDisk = disk.isFailing(nowMs) && around.reached().every(({ status }) => status?.isFailing);
+    const lacksDisk = disk.isFailing(nowMs) && around.reached().every(({ status }) => status.isFailing);
     const lacksWriter = around.situation.isActive && (this.writer() === undefined || lacksDisk);
     const next = own.next();
     own.conclude(
@@ -356,7 +356,7 @@ export class RecordKeeper {
     const { around, copy, configured } = this;
     const others = around.lacking(
       around.configured(copy.current),
-      ({ status }) => status?.configured === configured,
+      ({ status }) => status.configured === configured,
     );
     return around.situation.follows === copy.current.version && others.length === 0;
   }

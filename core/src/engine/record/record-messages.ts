@@ -39,13 +39,7 @@ export type RecordMessage =
 
 const TYPE = "systole_record";
 
-/** `isSmall`: without the history, for which a node that needs the record in one datagram has no room. */
-export function recordMessage(kept: KeptRecord, isSmall: boolean): Message {
-  const { history: _, ...small } = kept;
-  return messageOf(isSmall ? small : kept);
-}
-
-const messageOf = onceEach((kept: Omit<KeptRecord, "history">) =>
+export const recordMessage: (kept: KeptRecord) => Message = onceEach((kept: KeptRecord) =>
   textMessage({ t: TYPE, is: "record", record: asciiJson(encodeRecord(kept)) }),
 );
 
@@ -55,7 +49,6 @@ export function isAboutRecord(message: Message): boolean {
 
 export const ASK_MESSAGE: Message = textMessage({ t: TYPE, is: "ask" });
 
-/** A release that does not know it answers with its record. */
 export const ROLL_CALL_MESSAGE: Message = textMessage({ t: TYPE, is: "ask", only: "presence" });
 export const PRESENT_MESSAGE: Message = textMessage({ t: TYPE, is: "present" });
 

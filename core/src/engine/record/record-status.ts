@@ -22,8 +22,7 @@ export interface RecordStatus extends ReplicaStatus {
 /** A peer that this node hears. */
 export interface PeerRecord {
   readonly stamp: RecordStamp;
-  /** Undefined: it runs a release without consensus. */
-  readonly status: RecordStatus | undefined;
+  readonly status: RecordStatus;
 }
 
 export function encodeRecordStatus(status: RecordStatus): unknown {

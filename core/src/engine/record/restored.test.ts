@@ -78,7 +78,8 @@ describe("the saved cluster record", () => {
 describe("a cluster record from another node", () => {
   function received(record: string): One {
     const one = new One(undefined);
-    one.keeper.heard("bravo", { stamp: { version: 7, by: "bravo" }, status: undefined });
+    const stamp = { version: 7, by: "bravo" };
+    one.keeper.heard("bravo", { stamp, status: { saved: stamp, isFailing: false } });
     for (const nowMs of [10, 20])
       one.keeper.delivered("bravo", textMessage({ t: "systole_record", is: "record", record }), nowMs);
     return one;

@@ -18,8 +18,6 @@ export interface Situation {
   readonly isApart: boolean;
   /** The latest version of the record whose configuration this node uses. */
   readonly follows: number;
-  /** A node needs the whole record in one datagram. */
-  readonly hasSmallFrames: boolean;
 }
 
 export class Surroundings {
@@ -31,7 +29,6 @@ export class Surroundings {
     awaitsFence: false,
     isApart: true,
     follows: -1,
-    hasSmallFrames: false,
   };
   /** Tells this daemon from all others of its node. Empty before the first step. */
   life = "";
@@ -40,18 +37,12 @@ export class Surroundings {
 
   constructor(readonly self: string) {}
 
-  /** Of the peers that know consensus. */
   statuses(): ReadonlyMap<string, RecordStatus> {
-    return new Map([...this.peers].flatMap(([name, { status }]) => (status ? [[name, status]] : [])));
+    return new Map([...this.peers].map(([name, { status }]) => [name, status]));
   }
 
   reached(names = this.situation.reached): readonly PeerRecord[] {
     return names.flatMap((name) => this.peers.get(name) ?? []);
-  }
-
-  /** A peer that runs a release without consensus. */
-  olderPeer(): string | undefined {
-    return [...this.peers].find(([, { status }]) => status === undefined)?.[0];
   }
 
   /** The configured nodes that were not deleted. */

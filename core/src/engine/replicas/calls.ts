@@ -36,7 +36,7 @@ export interface CallsStatus {
 export class Calls {
   private own: readonly OpenCall[] = [];
   private count = 0;
-  /** By peer. A peer of an older version has no entry, and is not waited for. */
+  /** By peer. */
   private readonly heard = new Map<string, CallsStatus>();
   /** The open calls to this node that `take` has returned, by id: whether each is answered. */
   private readonly taken = new Map<string, boolean>();
@@ -55,7 +55,7 @@ export class Calls {
     this.own = this.own.filter((one) => one.id !== id);
   }
 
-  /** Undefined: the peer is dead, or takes no calls. */
+  /** Undefined: the peer is dead. */
   hear(from: string, status: CallsStatus | undefined): void {
     if (status === undefined) this.heard.delete(from);
     else this.heard.set(from, status);

@@ -41,11 +41,10 @@ export class Cooperation {
     this.elections = new Elections(calls, this.notifications);
   }
 
-  /** `status` is undefined for a peer of an older version. */
-  hear(from: string, status: AgentsStatus | undefined): void {
+  hear(from: string, status: AgentsStatus): void {
     this.calls.hear(from, status);
-    this.attributes.replace(from, status?.attributes ?? {});
-    this.notifications.hear(from, status?.roles ?? []);
+    this.attributes.replace(from, status.attributes);
+    this.notifications.hear(from, status.roles);
   }
 
   died(node: string): void {

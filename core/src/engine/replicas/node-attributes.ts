@@ -62,7 +62,7 @@ export class NodeAttributes {
       return { ok: true, reason: `${node} is down, and starts without such attributes` };
     const isUndecided = isLive(peer) ? peer.report === undefined : world.standing.take !== "no";
     if (isUndecided || this.calls.callees(world).includes(node)) return undefined;
-    return { ok: false, reason: `${node} cannot be reached from here, or runs an older Systole` };
+    return { ok: false, reason: `${node} cannot be reached from here` };
   }
 }
 

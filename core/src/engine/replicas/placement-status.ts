@@ -39,8 +39,7 @@ export interface PlacementStatus extends PeerRecord {
   readonly scores: Readonly<Record<string, number>>;
   /** The latest version of the record whose configuration the node uses. */
   readonly follows: number;
-  /** Undefined: the node has version 1.0 or older. */
-  readonly agents: AgentsStatus | undefined;
+  readonly agents: AgentsStatus;
 }
 
 /** What the agents of different nodes share. */
@@ -59,7 +58,7 @@ export function encodePlacementStatus({
   agents,
   status,
 }: PlacementStatus): string {
-  const filled = Object.entries(agents ?? {}).filter(([, part]) => Object.keys(part).length > 0);
+  const filled = Object.entries(agents).filter(([, part]) => Object.keys(part).length > 0);
   return asciiJson([
     stamp.version,
     stamp.by,
@@ -67,7 +66,7 @@ export function encodePlacementStatus({
     scores,
     follows,
     Object.fromEntries(filled),
-    status && encodeRecordStatus(status),
+    encodeRecordStatus(status),
   ]);
 }
 
@@ -80,13 +79,16 @@ export function readPlacementStatus(message: Message, field: string): PlacementS
     ? parsed
     : [];
   if (!isCount(version) || typeof by !== "string" || !isCount(settled) || !isCount(follows)) return undefined;
+  const shared = ifValid(readAgents, agents);
+  const record = ifValid(readRecordStatus, status);
+  if (shared === undefined || record === undefined) return undefined;
   return {
     stamp: { version, by },
     settled,
     scores: wholeNumbers(scores),
     follows,
-    agents: ifValid(readAgents, agents),
-    status: ifValid(readRecordStatus, status),
+    agents: shared,
+    status: record,
   };
 }
 

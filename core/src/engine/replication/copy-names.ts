@@ -1,5 +1,5 @@
 // The names by which a primary and its sync set know the standbys: `NODE/ID`. A name ends with its copy, so a replaced machine that still streams
-// confirms nothing for its successor. The bare `NODE` stands for any copy on that node. It is used if the agent has no ids, and beside Systole 1.1.
+// confirms nothing for its successor. The bare `NODE` stands for any copy on that node. It is used if the agent has no ids.
 import type { Confirmers } from "../../ports/index.js";
 
 /** With an id of 8 characters, a name has at most 63. */

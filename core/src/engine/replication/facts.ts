@@ -54,8 +54,8 @@ export type Data = "none" | "unused" | "foreign" | "incomplete" | "earlier" | "c
 
 /** What a node tells the others. It begins with a part of its note. */
 export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemoved"> {
-  /** The name under which it streams. Absent: it runs Systole 1.1. */
-  readonly name?: string | undefined;
+  /** The name under which it streams. */
+  readonly name: string;
   /** The node remembers no copy of its own: it is new, or has lost its state. */
   readonly isNew?: boolean | undefined;
   /** See `isForked`. */
@@ -231,11 +231,8 @@ export function livePrimary(facts: Pick<Facts, "peers" | "note">): HeardPeer | u
 }
 
 /** The name under which this copy streams. */
-export function ownName(facts: Facts): string {
-  const { self, note } = facts;
-  return heardPeers(facts).some(({ report }) => report.name === undefined)
-    ? self
-    : copyName(self, note.copyId);
+export function ownName({ self, note }: Facts): string {
+  return copyName(self, note.copyId);
 }
 
 /** The name under which the copy of a peer streams. */

@@ -7,7 +7,7 @@ import { forkOf, NO_CONFIRMERS } from "./sync-set.js";
 /** Returns the step that updates the note, or undefined if the note is up to date. `isServing`: this copy is the primary. */
 export function noteStep(facts: Facts, isServing: boolean): ReplicaStep | undefined {
   const { self, note, copy } = facts;
-  // Data that was just copied, or is of Systole 1.1. A silent agent may still name the data before.
+  // Data that was just copied has no id in the note yet. A silent agent may still name the data before.
   if (note.lineage !== undefined && note.copyId === undefined && copy.copyId && copy.server !== "silent")
     return save(facts, { copyId: copy.copyId });
   // A primary that was started by hand need not wait for any standby.

@@ -54,7 +54,7 @@ export const readNote = fromJson(
 export const readReport = fromJson(
   fields<Report>({
     ...NOTED,
-    name: maybe(name),
+    name,
     isNew: flag,
     cannotSave: flag,
     isForked: flag,

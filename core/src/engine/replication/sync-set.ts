@@ -22,7 +22,7 @@ export interface SyncSet extends Ballot, Confirmers {
   readonly revision: number;
   /** See `CopyState.identity`. */
   readonly identity: string;
-  /** The era of the cluster record in which it was proposed. Absent: without consensus, or by Systole 1.1. */
+  /** The era of the cluster record in which it was proposed. Absent: without consensus. */
   readonly era?: number | undefined;
   /** The latest terms, this one last. */
   readonly history: readonly TermStart[];

@@ -26,7 +26,7 @@ import { TRANSFER_LIMITS } from "../limits.js";
 import { hex, type Instant, isUnsequenced, numberField } from "../membership/outbox.js";
 import { peersIn } from "../nodes.js";
 import { Download } from "./download.js";
-import { OlderNodes } from "./older-nodes.js";
+import { OlderNodes, unsupportedRelease } from "./older-nodes.js";
 import { Source } from "./source.js";
 import {
   announcement,
@@ -180,7 +180,8 @@ export class Transfers {
   /** Called when the nodes, or what is known of their versions, have changed. */
   adapt(now: Instant): void {
     const nodes = this.init.nodes();
-    this.older.update(nodes);
+    for (const node of this.older.update(nodes))
+      this.init.event(newEvent("node.unsupported", { node, problem: unsupportedRelease(node) }));
     const peers = peersIn(nodes);
     this.missesPeer = peers.some(({ name, state }) => state === "dead" || !this.older.isKnown(name));
     for (const name of this.inboxes.keys())
@@ -210,12 +211,13 @@ export class Transfers {
 
   /** Sentences for an operator. */
   problems(): readonly string[] {
-    return [...this.inboxes]
+    const stalled = [...this.inboxes]
       .filter(([, { incomplete }]) => incomplete?.isReported === true)
       .map(
         ([node]) =>
           `${node} is alive, but its report does not arrive, so no group can move; ${adviceFor(node)}`,
       );
+    return [...this.older.unsupported.map(unsupportedRelease), ...stalled];
   }
 
   private noteIncomplete(node: string, inbox: Inbox, nowMs: number): void {

@@ -73,7 +73,7 @@ const plugin: Plugin = {
   kind: "systole.plugin",
   name: "test",
   version: "0.1.0",
-  sdk: "0.1.0",
+  sdk: "1.0.0",
   runtimes: ["workers"],
   register: (host) => {
     host.provide(

@@ -16,7 +16,12 @@ let ha: HaDirectory;
 beforeEach(() => void (ha = makeHaDirectory({ "wall/package.json": "{}", "wall/index.js": "first" })));
 
 const packed = (running: string, hasNewCode = false): Promise<string> =>
-  withPackedFolders(machine, FILE, { text: running, haDir: ha.path }, { hasNewCode: () => hasNewCode, warn });
+  withPackedFolders(
+    machine,
+    FILE,
+    { text: running, haDir: ha.path, recorded: "whole" },
+    { hasNewCode: () => hasNewCode, warn },
+  );
 const codeIn = (folder = join(ha.path, "wall")): string => readFileSync(join(folder, "index.js"), "utf8");
 const codeOf = (text: string): string => codeIn(packedPlace(ha.path, entriesIn(text)[0]?.digest ?? ""));
 

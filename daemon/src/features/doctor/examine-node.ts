@@ -41,7 +41,7 @@ export const Examination = v.object({
   untried: v.optional(v.array(v.string())),
   /** Of the running Systole, and of the packages that the resources come from. */
   versions: v.record(v.string(), v.string()),
-  /** The version of the Node.js that runs the daemon. Those of 1.0 do not name it. */
+  /** The version of the Node.js that runs the daemon. Absent: the daemon has not named it. */
   runtime: v.optional(v.string()),
 });
 export type Examination = v.InferOutput<typeof Examination>;
@@ -75,7 +75,7 @@ export async function examineNode(
     ...(isRoot && loaded.model !== undefined ? await checksOf(machine, loaded.model) : []),
   ];
   const findings = [
-    // The comparison of files finds these, also on nodes of version 1.0.
+    // The comparison of files finds these.
     ...alertsIn(status)
       .filter((one) => !isProblem(one, "files-not-copied", "files-differ"))
       .map(findingOf),

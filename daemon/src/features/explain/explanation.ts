@@ -7,7 +7,6 @@ import { entrySentence } from "@systole/sdk/daemon";
 import { GroupNames, namesOf, type JournalNames } from "../../node/journal/group-names.js";
 import { wallMsOf, type JournalEntry } from "../../node/journal/journal-entry.js";
 import { inTime } from "../../node/journal/read-journal.js";
-import { OlderEntries } from "./older-entries.js";
 import { Stories, type Story, type Subject } from "./stories.js";
 
 /** The entries of one node in their order. They can be read more than once. */
@@ -50,13 +49,12 @@ export function explain(journals: readonly ReadJournal[], question: Question): E
   const standing = new Standing(subject);
   const groups = new GroupNames();
   if (names.first !== undefined) groups.learn(names.first);
-  const older = new OlderEntries();
   const seenBy = new Set<string>();
   for (const entry of inTime(journals)) {
     seenBy.add(entry.node);
     if (!isAsked(entry)) continue;
     groups.learn(entry);
-    const named = older.upgraded(groups.named(entry, names.copied));
+    const named = groups.named(entry, names.copied);
     standing.add(named);
     stories.add(named);
   }

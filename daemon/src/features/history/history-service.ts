@@ -14,15 +14,13 @@ import { type Job, NodeHistory } from "./node-history.js";
 /** A change is saved within the first time. Without one, the time of the file is renewed after the second. */
 const SAVE = { changedMs: 500, aliveMs: 15_000 } as const;
 
-/** Nodes of 1.0 send `corrections`, which are not needed. */
-const Question = v.union([v.object({ sinceMs: v.number() }), v.object({ corrections: v.unknown() })]);
+const Question = v.object({ sinceMs: v.number() });
 type Question = v.InferOutput<typeof Question>;
 
 export const historyService: Service<Question> = {
   input: Question,
-  forReaders: (question) => "sinceMs" in question,
-  answer: async (question, context) =>
-    "sinceMs" in question ? (await taskOf(context)).since(question.sinceMs) : null,
+  forReaders: () => true,
+  answer: async (question, context) => (await taskOf(context)).since(question.sinceMs),
 };
 
 const running = oncePerDaemon((): { task?: Promise<HistoryTask> } => ({}));

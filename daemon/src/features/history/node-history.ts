@@ -8,7 +8,6 @@ const Serving = v.object({
   isOff: v.optional(v.literal(true)),
   fault: v.optional(v.string()),
   isHandedOver: v.optional(v.literal(true)),
-  bridgedBy: v.optional(v.string()),
 });
 
 const Watch = v.object({

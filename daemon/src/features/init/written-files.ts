@@ -158,7 +158,7 @@ export function resourceLines(
 
 /**
  * The key `agent` of the services that need one. In a file the bare name of a unit means its init script, whose agent does not know the unit's files.
- * The bare name of a plugin's agent means nothing to release 1.1.
+ * A plugin's agent is named too, so that an init script of the same name cannot take its place.
  */
 export function agentsFor(
   machine: Machine,

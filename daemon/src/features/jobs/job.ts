@@ -49,7 +49,7 @@ const UpdateOrder = v.looseObject({
 });
 export type UpdateOrder = v.InferOutput<typeof UpdateOrder>;
 
-/** A change of all nodes has the form of an update of no node, so that daemons of release 1.0 hold the lock for it too. `command` is only shown. */
+/** A change of all nodes has the form of an update of no node, so it takes the same lock. `command` is only shown. */
 export function orderForAllNodes(
   command: string,
   work: Pick<UpdateOrder, "edits" | "procedure">,

@@ -6,6 +6,7 @@ import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { sanitize, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { ownStatus } from "../../node/control/control-client.js";
+import { unsupportedPeer } from "../../node/peers/unsupported-peers.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import {
   changed,
@@ -114,6 +115,8 @@ function startOf(command: readonly string[], options: UpdateOptions, status: Sta
       "the command runs without a shell; leave out the quotes, or write `systole update -- sh -c '…'`",
       EXIT_CODES.usage,
     );
+  const unsupported = unsupportedPeer(status);
+  if (unsupported !== undefined) throw refusal(unsupported);
   const all = nodesIn(status);
   const load = (node: string): number => status.groups.filter(({ owner }) => owner === node).length;
   const leads = (node: string): number =>

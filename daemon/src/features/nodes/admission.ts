@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { advised } from "@systole/core/command-lines";
 import { isNodeName } from "@systole/auth-sealed/keys";
 import { specOf } from "@systole/core";
+import { unsupportedRelease } from "@systole/core";
 import { flushDirectory } from "@systole/core/files";
 import {
   errorText,
@@ -19,13 +20,14 @@ import { newAuthor, type Author } from "../../node/control/author.js";
 import { checked, unansweredAmong, unansweredSentences } from "../../node/control/call-answers.js";
 import type { Answer, NodeEdit } from "../../node/control/cluster-handle.js";
 import type { DaemonContext } from "../../node/peers/service.js";
+import { unsupportedPeer } from "../../node/peers/unsupported-peers.js";
 import { answerCopy, outsideEntriesIn } from "../../node/reconfigure/plugin-copies.js";
 import type { SettingChange } from "../../node/reconfigure/change-log.js";
 import { checkOwnFiles, ownFile } from "../../node/reconfigure/check-own-files.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
 import { hasOpenJob, whyLocked, loadRollingEdit } from "../jobs/index.js";
-import { loadTrustedKeys, type TrustQuestion } from "../keys/index.js";
+import { loadTrustedKeys } from "../keys/index.js";
 import { loadAskOwners } from "../reachability/index.js";
 import { loadFirstCopy } from "../sync/index.js";
 import type { Guest } from "./invitations.js";
@@ -41,8 +43,8 @@ const LOOK_EVERY_MS = 100;
 export const Members = v.object({
   configured: v.array(v.string()),
   active: v.array(v.string()),
-  /** Absent: the node is of an earlier release, and does not take keys from the cluster record. */
-  followsRecord: v.optional(v.boolean()),
+  /** Only sent: without it a 1.2 peer would not put keys into the cluster record. */
+  followsRecord: v.boolean(),
   /** The node whose join it has neither completed nor withdrawn yet. */
   joining: v.optional(v.string()),
 });
@@ -54,8 +56,6 @@ const Pending = v.object({
   /** Absent: the configuration did not have the node. */
   addresses: v.optional(v.array(v.string())),
   mode: v.picklist(["online", "standby", "maintenance"]),
-  /** Absent: the key was sent to each node, because one of them is of an earlier release. */
-  isKeyRecorded: v.optional(v.boolean()),
 });
 type Pending = v.InferOutput<typeof Pending>;
 
@@ -87,6 +87,7 @@ export class Admission {
     try {
       const hello = expected("hello", await channel.receive(FromMachine));
       name = hello.name.replaceAll(/[^ -~]/g, "?");
+      if (hello.readsOverrides !== true) throw new Error(unsupportedRelease(name));
       await this.withdrawPending();
       this.author = { id: newAuthor(this.context.machine).id };
       await this.expectRoomFor(name);
@@ -105,15 +106,13 @@ export class Admission {
       // The operator of the machine may have taken minutes to answer.
       await this.expectRoomFor(name);
       const mode = handle.status().policy.record?.modes[name] ?? "online";
-      const isKeyRecorded = (await this.membersOnPeers(name)).every(({ followsRecord }) => followsRecord);
       const pending: Pending = {
-        isKeyRecorded,
         node: name,
         addresses: addressesIn(systoleYaml).get(name)?.slice(),
         mode,
       };
       await this.context.machine.files.replace(this.pendingPath, JSON.stringify(pending), { mode: 0o600 });
-      await this.enter(hello, addresses, pending);
+      await this.enter(hello, addresses);
       const { trustedIn } = await loadTrustedKeys();
       const generation = handle.status().nodes.find((node) => node.name === name)?.generation ?? 0;
       channel.send({
@@ -156,7 +155,7 @@ export class Admission {
   async withdrawPending(): Promise<void> {
     const pending = await pendingJoin(this.context);
     if (pending === undefined) return;
-    const { node, addresses, mode, isKeyRecorded = false } = pending;
+    const { node, addresses, mode } = pending;
     const members = { keys: { [node]: [] } };
     try {
       // A join whose outcome was unknown must not take effect after its withdrawal.
@@ -169,7 +168,6 @@ export class Admission {
         const force = this.context.model().nodes.length === 2;
         await this.edit({ edit: { kind: "delete", nodes: [node] }, stop: true, members, force });
       }
-      if (!isKeyRecorded) await this.trustOnPeers({ ask: "trust", node, keys: [] });
       if (addresses !== undefined && isListed) {
         await this.list(node, addresses, members);
         await this.setMode(node, mode);
@@ -219,6 +217,7 @@ export class Admission {
   /** Throws unless the name is free, and all other nodes answer. */
   private async expectRoomFor(name: string): Promise<void> {
     const { handle, model, directories } = this.context;
+    this.expectSupportedPeers();
     if (!isNodeName(name))
       throw new Error(`"${name}" cannot be the name of a node; choose another with --node`);
     const busy = hasOpenJob(this.context.machine.files, directories.state)
@@ -246,31 +245,24 @@ export class Admission {
     await this.membersOnPeers(name);
   }
 
-  private async enter(
-    { name, key }: Hello,
-    addresses: readonly string[],
-    { isKeyRecorded }: Pending,
-  ): Promise<void> {
-    if (isKeyRecorded !== true) await this.trustOnPeers({ ask: "trust", node: name, keys: [key] });
+  private expectSupportedPeers(): void {
+    const unsupported = unsupportedPeer(this.context.handle.status());
+    if (unsupported !== undefined) throw new Error(unsupported);
+  }
+
+  private async enter({ name, key }: Hello, addresses: readonly string[]): Promise<void> {
     await this.list(name, addresses, { join: { node: name, key } });
     // Each node answers when it has followed the record.
     await this.until(`not all nodes know ${name}`, async () =>
       (await this.membersOnPeers(name)).every(({ configured }) => configured.includes(name)),
     );
-    if (isKeyRecorded === true) return;
-    // The write is confirmed only when the new node has it too, or has been silent for initdead.
-    const isRecorded = async (): Promise<boolean> =>
-      this.context.handle.status().policy.record?.modes[name] === "standby";
-    await Promise.race([
-      this.setMode(name, "standby"),
-      this.until(`the standby of ${name} is not recorded`, isRecorded),
-    ]);
   }
 
   private async complete({ name, keepsFiles }: Hello, mode: NodeMode): Promise<string[]> {
     const isHeard = async (): Promise<boolean> =>
       (await this.membersOnPeers(name)).every(({ active }) => active.includes(name));
     await this.until(`not all nodes hear ${name}`, isHeard);
+    this.expectSupportedPeers();
     const copied = keepsFiles ? [] : await (await loadFirstCopy()).copyFilesTo(name, this.context);
     await this.setMode(name, mode);
     const kept =
@@ -312,10 +304,6 @@ export class Admission {
       if (limit.aborted) throw new Error(problem);
       await pause(this.context.machine.clock, LOOK_EVERY_MS, limit);
     }
-  }
-
-  private async trustOnPeers(question: TrustQuestion & { readonly node: string }): Promise<void> {
-    await this.askAllBut(question.node, "trusted-keys", question, v.unknown());
   }
 
   private membersOnPeers(but: string): Promise<readonly Members[]> {

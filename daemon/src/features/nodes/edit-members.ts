@@ -15,7 +15,6 @@ import { askCosts, commitsAtStake, warnOf } from "../../node/peers/ask-forecast.
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRollingEdit } from "../jobs/index.js";
-import type { Members } from "./admission.js";
 import type { Invited, NodesQuestion } from "./nodes-service.js";
 import { type Outcome, report } from "./outcome.js";
 import { TOKEN_MS, tokensIn } from "./tokens.js";
@@ -182,10 +181,6 @@ export function replaceNode(
   });
 }
 
-function followsRecord(answer: NodeAnswer): boolean {
-  return answer.ok && (answer.value as Members).followsRecord === true;
-}
-
 /** Revokes the key of a member, and resolves to whether it had one. `peers`: what the other members have answered to `members`. */
 async function vacate(
   machine: Machine,
@@ -199,7 +194,6 @@ async function vacate(
       `${errorText(error)}; \`systole keys status\` shows whether the key of ${node} is revoked`,
     );
   };
-  if (!peers.every(followsRecord)) return revokeKeys(machine, [node], runDir, nodes).catch(unknown);
   const hadKey = await askOwnDaemon<boolean>(machine, runDir, { ask: "has-joined", node });
   const { ok, reason, mayStillHappen } = await askOwnDaemon<Answer>(machine, runDir, {
     ask: "vacate",
@@ -252,7 +246,7 @@ export function deleteNodes(
     const staying = heard.filter((name) => !names.includes(name));
     // Each answers when it uses the configuration of its record.
     await askNodes(machine, runDir, "nodes", { ask: "members" }, { nodes: staying }).catch(() => undefined);
-    // Nodes of earlier releases, with heartbeat's files or in another mode than `enforce` do not take keys from the record.
+    // Nodes with heartbeat's files or in another mode than `enforce` do not take keys from the record.
     const revoked = keys.ok && (await revokeKeys(machine, names, runDir, staying).catch(errorText));
     const changed = answer.changed !== false || revoked === true;
     const unaware = machines.filter((name) => !heard.includes(name));
@@ -268,7 +262,6 @@ export function deleteNodes(
         unaware.length > 0 &&
         `${unaware.join(" and ")} could not be told; a deleted machine stops serving when it reaches a node`,
     ];
-    // A daemon of an earlier release has no such service.
     const quorum = await askOwnDaemon<string>(machine, runDir, { ask: "quorum" }).catch(() => "");
     return { ok: true, reason: `${parts.filter(Boolean).join("; ")}. ${quorum}`.trimEnd(), changed };
   };

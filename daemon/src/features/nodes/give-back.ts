@@ -7,6 +7,7 @@ import type { Machine } from "../../kit/machine.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { decode } from "../../node/config/config-file.js";
 import { DISK } from "../../node/config/known-services.js";
+import { migrateState } from "../../migrate/migrate.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { isShared, typeOf } from "../../node/config/resource-risks.js";
 import { Feature } from "../../node/feature.js";
@@ -38,6 +39,7 @@ export async function giveBack(
   { onPeers, areUnreachable }: Peers,
 ): Promise<void> {
   const { haDir, stateDir, keepFiles = false } = options;
+  await migrateState(machine.files, stateDir);
   const { model } = await readConfig(machine, { haDirectory: haDir });
   const isLast = model?.nodes.length === 1;
   for (const feature of machine.installation.offered(Feature)) await feature.giveBack?.(machine, options);
@@ -55,6 +57,7 @@ export async function giveBack(
   if (areUnreachable && !isLast) await saveConfiguration(machine, resolve(haDir), saved);
   // The restored files may be those of a cluster that had deleted this machine before it joined again.
   do {
+    await migrateState(machine.files, stateDir);
     await saveLastCopies(machine, stateDir, saved, { keepsFiles, onPeers });
     if (!keepsFiles) for (const line of await restoreFoundFiles(machine, stateDir)) node.say(line);
     await node.release(services.splice(0), { hasLatestData: isLast, starts: isLast });

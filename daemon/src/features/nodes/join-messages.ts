@@ -39,7 +39,7 @@ export const FromMachine = v.variant("say", [
     chosen: v.array(v.pipe(v.string(), v.ip())),
     keepsFiles: v.boolean(),
     invitesNext: v.boolean(),
-    /** Absent: the machine has an earlier release, which does not know the key `overrides`. */
+    /** Absent: the release of the machine is unsupported. */
     readsOverrides: v.optional(v.boolean()),
   }),
   v.object({ say: v.literal("asks"), question: CopyQuestion }),
@@ -61,9 +61,9 @@ export const FromNode = v.variant("say", [
     systoleYaml: v.string(),
     /** Secrets and certificates that it names, by their paths below its directory, in base64. */
     files: v.record(RelativePath, v.string()),
-    /** Absent: the node has an earlier release, and cannot be asked for plugins. */
+    /** Only sent: without it a 1.2 machine would not ask for plugins. */
     givesPlugins: v.optional(v.boolean()),
-    /** Absent: nor for the files of groups. */
+    /** Absent: the release of the node is unsupported. */
     listsFiles: v.optional(v.boolean()),
     /** By resource: see `SetupCapability.brief`. */
     briefings: v.optional(v.record(v.string(), v.string())),

@@ -1,4 +1,5 @@
 // `systole join`: makes this machine a node of the cluster that has invited it.
+import { unsupportedRelease } from "@systole/core";
 import { once } from "node:events";
 import { isIP } from "node:net";
 import { join, resolve } from "node:path";
@@ -325,22 +326,16 @@ class Join {
       invitesNext,
       readsOverrides: true,
     });
-    const {
-      systoleYaml,
-      files,
-      givesPlugins,
-      listsFiles,
-      briefings = {},
-    } = expected("offer", await this.receive(signal));
+    const { systoleYaml, files, listsFiles, briefings = {} } = expected("offer", await this.receive(signal));
     this.init.onOffer();
+    if (listsFiles !== true) throw new Error(unsupportedRelease("the cluster"));
     await node.stopDaemon();
     await node.setAsideFormerCluster();
     for (const [path, content] of Object.entries(files))
       await node.write(path, Buffer.from(content, "base64"), 0o600);
-    if (givesPlugins === true) await this.fetchPlugins(systoleYaml);
+    await this.fetchPlugins(systoleYaml);
     const model = await node.check(systoleYaml, name);
     await services.admit(model, briefings, async (group) => {
-      if (listsFiles !== true) return undefined;
       channel.send({ say: "compares", group });
       return expected("answers", await this.receive(signal)).answer;
     });

@@ -112,7 +112,7 @@ async function whyNeeded(
   );
   if (texts !== undefined)
     return texts.length === 0 ? undefined : `${texts.join("; ")}. With --force it leaves all the same`;
-  // The daemon of an earlier release makes no forecast.
+  // Without a forecast, the copies themselves are asked.
   const own = groups.filter(({ copyOf, home }) => copyOf !== undefined && home === node);
   for (const { name } of own.flatMap(({ resources }) => resources))
     if (isIndispensable(node, await copiesOf(machine, runDir, name)))

@@ -8,7 +8,6 @@ import { filesNamedIn } from "../../node/config/named-files.js";
 import { settingsOf } from "../../node/config/systole-yaml/reader.js";
 import type { SystoleYaml } from "../../node/config/systole-yaml/schema.js";
 import type { SettingChange } from "../../node/reconfigure/change-log.js";
-import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { addressesIn, withListedNodes } from "../../node/reconfigure/edit-systole-yaml.js";
 import type { Hello, Offer, OwnAddress } from "./join-messages.js";
 import { withChanges } from "../../node/reconfigure/start-settings.js";
@@ -57,18 +56,8 @@ export async function offerFor(
   const { interfaces: _former, ...others } = before ?? {};
   const override = { ...others, ...(renamed.length > 0 && { interfaces }) };
   const after = Object.keys(override).length > 0 ? override : undefined;
-  const changes =
-    hello.readsOverrides === true && !isSameData(before, after)
-      ? [{ path: ["overrides", hello.name], before, after }]
-      : [];
-  const text =
-    hello.readsOverrides === true
-      ? withChanges(systoleYaml, changes)
-      : withSettings(systoleYaml, (file) => {
-          file.deleteIn(["overrides"]);
-          for (const one of renamed)
-            file.setIn(["media", one.position, "unicast", "interface"], one.interface);
-        });
+  const changes = isSameData(before, after) ? [] : [{ path: ["overrides", hello.name], before, after }];
+  const text = withChanges(systoleYaml, changes);
   const addresses = own.map(({ address }) => address);
   const listed = withListedNodes(text, { add: { [hello.name]: addresses } }, hasPlacement);
   return {

@@ -14,7 +14,7 @@ import type { LeaveTicket, NodesQuestion } from "./nodes-service.js";
 
 const LOOK_EVERY_MS = 100;
 const SILENCE_MS = 8000;
-/** How long the daemon stays away, because a node that runs is not deleted. A peer of release 1.1 begins its checks only after the stop. */
+/** How long the daemon stays away, because a node that runs is not deleted. Without a connection, the peer begins its checks only after the stop. */
 const AWAY_MS = { usual: 2000, unconnected: 20_000 } as const;
 const VERDICT_MS = 60_000;
 

@@ -101,12 +101,12 @@ function writeStore(name: string, subject: string, isFaulty: boolean): string {
       version: "2.0.0",
       type: "module",
       exports: { ".": "./index.js", "./contract": "./contract.js" },
-      peerDependencies: { "@systole/sdk": "^0.1.0" },
+      peerDependencies: { "@systole/sdk": "^1.0.0" },
     }),
   );
   write(
     "index.js",
-    `export default { kind: "systole.plugin", sdk: "0.1.0", name: "store-map", runtimes: ["node"],
+    `export default { kind: "systole.plugin", sdk: "1.0.0", name: "store-map", runtimes: ["node"],
       register(host) {
         const token = { id: Symbol.for("systole.port.store@1"), port: "store", contract: 1 };
         host.provide(token, "${name}", { inject: [], create: () => ({}) });
@@ -170,7 +170,7 @@ describe("systole plugin test", () => {
 
   it("exits with 1 if there is nothing to test", async () => {
     const directory = writeStore("map", "map", false);
-    const plugin = `{ kind: "systole.plugin", sdk: "0.1.0", name: "idle", runtimes: ["node"], register() {} }`;
+    const plugin = `{ kind: "systole.plugin", sdk: "1.0.0", name: "idle", runtimes: ["node"], register() {} }`;
     writeFileSync(join(directory, "index.js"), `export default ${plugin};`);
     writeFileSync(join(directory, "contract.js"), "export default { subjects: {} };");
     const { exitCode, out } = await pluginCommand("test", directory);

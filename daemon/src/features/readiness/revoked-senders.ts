@@ -1,4 +1,4 @@
-// Finds a machine that was deleted or replaced while it was away, and runs its daemon again. It is told so, but an earlier release ignores that.
+// Finds a machine that was deleted or replaced while it was away, and runs its daemon again.
 import type { DaemonContext } from "../../node/peers/service.js";
 import { newAlert } from "../../node/problems/problems.js";
 import type { Source } from "./source.js";

@@ -111,7 +111,7 @@ async function firstDifference(
   scope: Scope,
   list: List,
 ): Promise<string | undefined> {
-  // An older node also lists the files that its agents name.
+  // A peer's rule may have more paths.
   const synced = (all: FileList): FileList => all.filter(({ path }) => isInScope(path, scope));
   for (const node of nodes) {
     const other = await list(node, fingerprintOf(files));

@@ -8,7 +8,7 @@ import { changedPaths, type Entry, type FileList, isInScope, type Scope } from "
 import { filledIn } from "./own-values.js";
 import { placeFiles } from "./place-files.js";
 import { COPY_MS } from "./sync-calls.js";
-import { FOUND_HERE, storeName, VersionStore } from "./version-store.js";
+import { storeName, VersionStore } from "./version-store.js";
 import { Scanner } from "./scanner.js";
 
 /** Returns lines about what was restored, and about the copies that stay, which may be keys. */
@@ -110,10 +110,8 @@ async function* storesIn(
 }
 
 /** The snapshots of what the first copies have replaced, in the order in which they are restored. */
-function foundIn({ record: { kept, found = [] } }: VersionStore): readonly string[] {
-  // Release 1.1 has only kept it among the versions.
-  const first = kept[0]?.number === 1 && kept[0].origin === FOUND_HERE ? [kept[0].snapshot] : [];
-  return [...found.toReversed(), ...first];
+function foundIn({ record: { found = [] } }: VersionStore): readonly string[] {
+  return found.toReversed();
 }
 
 function scan(machine: Machine, scope: Scope): Promise<FileList> {

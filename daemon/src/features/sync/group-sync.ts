@@ -323,7 +323,7 @@ export class GroupSync {
         Listing,
       );
       if (!answer.ok) return { node };
-      // An older peer also lists the files that its agents name.
+      // A peer's rule may have more paths.
       return { node, files: (answer.value.files ?? expected).filter(({ path }) => isInScope(path, service)) };
     });
     return Promise.all(lists);

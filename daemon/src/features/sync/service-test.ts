@@ -189,13 +189,9 @@ async function failureOf(
 /** Runs in the process that `trial` starts. */
 export async function runTrial(
   machine: Machine,
-  [service, replacement, sent]: readonly [Service, Replacement, ClusterModel?],
+  [service, replacement, model]: readonly [Service, Replacement, ClusterModel],
 ): Promise<Trial> {
   const names = service.servers.map(({ agent }) => agent);
-  // A daemon of release 1.0 sends no model.
-  const model =
-    sent ??
-    ({ nodes: [], plugins: names.map((name) => ({ use: `agent-${name}` })) } as unknown as ClusterModel);
   const agents = await (await import("../../node/plugins/lone-providers.js")).agentsOf(machine, model, names);
   const [processes, signal] = [machine.processes, timeLimit(machine.clock, TRIAL_MS)];
   const obstacle = await cover(machine, replacement, (...args) =>

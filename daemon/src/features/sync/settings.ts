@@ -13,7 +13,7 @@ export interface SyncRule {
   readonly exclude: readonly string[];
   readonly copy: "auto" | "manual";
   readonly perNode?: readonly string[];
-  /** Whether the rule follows what the services use. Absent in the rules of release 1.0, which keep their meaning. */
+  /** Whether the rule follows what the services use. Absent: it has only its own paths. */
   readonly follow?: true;
   /** Programs with their arguments: one that tests the files, and one that runs after they were replaced. */
   readonly test?: readonly string[];

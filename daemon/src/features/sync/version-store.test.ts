@@ -17,13 +17,6 @@ async function storeWith(record: object) {
   return VersionStore.open(machine, directory);
 }
 
-it("keeps the changes that release 1.2 has taken back as replaced edits", async () => {
-  const aside = { number: 4, snapshot, paths: ["/etc/nginx/htpasswd"] };
-  const fallback = { ...aside, reason: "nginx did not start", tried: aside.paths, step: 0 };
-  const store = await storeWith({ served: { snapshot, atMs: 1 }, fallback });
-  expect(store.record).toEqual({ id: "a", kept: [], replacedEdits: [aside] });
-});
-
 it("gives a replaced edit up only for a later edit of the same file", async () => {
   const store = await storeWith({
     kept: [{ number: 30, atMs: 0, origin: "", fingerprint: snapshot, snapshot }],

@@ -81,14 +81,6 @@ const StoreRecord = v.object({
 });
 export type StoreRecord = v.InferOutput<typeof StoreRecord>;
 
-/** Release 1.2 also stored a `fallback`: changes that it had taken back by itself. They are still in force on no node. */
-const SavedRecord = v.pipe(
-  v.object({ ...StoreRecord.entries, fallback: v.optional(SetAside) }),
-  v.transform(({ fallback, ...record }): StoreRecord =>
-    fallback ? { ...record, replacedEdits: [...(record.replacedEdits ?? []), fallback] } : record,
-  ),
-);
-
 /** Compares version vectors: whether `one` is `other` or descends from it. */
 export function includes(one: Version | undefined, other: Version | undefined): boolean {
   return Object.entries(other?.counts ?? {}).every(([id, count]) => (one?.counts[id] ?? 0) >= count);
@@ -117,7 +109,7 @@ export class VersionStore {
     await machine.files.makeDirectory(contents, 0o700);
     const records = storeIn(machine.files, directory);
     const bytes = await records.read(RECORD);
-    const record = bytes && v.parse(SavedRecord, JSON.parse(Buffer.from(bytes).toString()));
+    const record = bytes && v.parse(StoreRecord, JSON.parse(Buffer.from(bytes).toString()));
     return new VersionStore(
       machine,
       contents,

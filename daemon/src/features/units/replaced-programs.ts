@@ -5,7 +5,7 @@ import { Systemctl } from "@systole/sdk/node";
 import type { Machine } from "../../kit/machine.js";
 import { newFinding } from "../../node/problems/problems.js";
 
-/** The scope of a resource, or the daemon's service, in which release 1.0.0 has started them. */
+/** The scope of a resource, or the daemon's service, in which resources run that got no scope. */
 const OURS = /\/systole(-[^/]+\.scope|\.service)(\/|$)/m;
 /** `daemon-outdated` tells of the daemon's own runtime. */
 const REPLACED = /^(?!.*\/node )(.+) \(deleted\)$/;

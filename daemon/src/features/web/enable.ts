@@ -138,8 +138,7 @@ async function requireFitNodes(machine: Machine, runDir: string, isFirst: boolea
     const { node } = answer;
     if (answer.ok) return isFirst && answer.value.isByHand === true ? `${node}: ${SET_UP_BY_HAND}` : [];
     if (answer.code === "dead") return [];
-    const mayBeOlder = answer.code === "unsupported" || answer.code === "silent";
-    return `${node}: ${answer.reason}${mayBeOlder ? "; every node needs this release of Systole, so upgrade it and run `systole restart-daemon` there" : ""}`;
+    return `${node}: ${answer.reason}`;
   });
   if (obstacles.length > 0) throw new Error(`nothing was changed: ${obstacles.join("; ")}`);
 }

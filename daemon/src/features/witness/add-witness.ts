@@ -116,7 +116,6 @@ async function add(
   const nodes = await ask({ ask: "begin" }, Begun);
   const cluster = options.cluster ?? [...nodes.values()][0]?.cluster ?? "";
   const isBucket = isBucketUrl(url);
-  if (isBucket) refuseOlderNodes(nodes);
   if (!isClusterName(cluster))
     throw new StepFailure(
       `add --cluster NAME, with ${isBucket ? "a name for this cluster in the bucket" : "the name for which the witness has made the key"}`,
@@ -180,14 +179,6 @@ function whatIsMissing(
 function nameOf(url: string): string {
   const address = parseBucketUrl(url);
   return typeof address === "string" ? `the witness at ${url}` : `the bucket ${bucketName(address)}`;
-}
-
-function refuseOlderNodes(nodes: ReadonlyMap<string, v.InferOutput<typeof Begun>>): void {
-  const older = [...nodes].filter(([, { hasWitness }]) => hasWitness === undefined).map(([node]) => node);
-  if (older.length > 0)
-    throw new StepFailure(
-      `the release on ${older.join(", ")} cannot use a bucket; update Systole there first`,
-    );
 }
 
 /** A node that relied on the witness before it grants would stop its groups when its peer fails. */

@@ -45,7 +45,7 @@ export const Begun = v.object({
   /** The files that the node does not have yet. */
   missing: Files,
   /** Whether systole.yaml names a witness. Absent: the node is too old for a bucket. */
-  hasWitness: v.optional(v.boolean()),
+  hasWitness: v.boolean(),
 });
 
 const inbox = oncePerDaemon(() => new SecretInbox());

@@ -7,7 +7,7 @@
 export const SERVICE_AGENTS: readonly string[] = ["nginx", "haproxy"];
 /** Every release has had this agent, so no plugin of an operator has its name. */
 export const ALWAYS_BUILT_IN = "nginx";
-/** In release 1.0.0 this name meant a script. */
+/** In a configuration this bare name means the init script, not the built-in agent. */
 export const FORMER_SCRIPT = "haproxy";
 
 /** Web servers and proxies, as scripts, units or OCF agents. They keep no data of their own. */

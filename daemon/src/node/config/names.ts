@@ -1,7 +1,6 @@
 // The names of groups and resources may be in any script. These are the exceptions.
-import { type ClusterModel, firstOnes, isWide } from "@systole/core";
-import type { NodeView } from "@systole/core/ports";
-import { type Position, type Problem, Problems, WHOLE_FILE } from "./problem.js";
+import type { ClusterModel } from "@systole/core";
+import { type Position, type Problem, Problems } from "./problem.js";
 import type { LoadedConfig } from "./read-config.js";
 
 /** Control characters, and halves of surrogate pairs. Only an escape of YAML writes them. */
@@ -42,25 +41,5 @@ export function untypableNames(
         `the name ${key} has an accent as a separate character, so a command will not find it as a keyboard writes it; replace it with ${key.normalize()}`,
       );
   }
-  return problems.found;
-}
-
-/** New names with which a node of an earlier release would leave the cluster. */
-export function namesForNewerNodes(
-  running: Pick<ClusterModel, "groups">,
-  next: Pick<ClusterModel, "groups" | "nodes">,
-  nodes: readonly NodeView[],
-  path: string,
-): readonly Problem[] {
-  const older = nodes.filter(({ name, onlyLatin1 }) => onlyLatin1 && next.nodes.includes(name));
-  const known = namesIn(running);
-  const wide = [...namesIn(next)].find((name) => isWide(name) && !known.has(name));
-  const problems = new Problems(path);
-  if (wide !== undefined && older.length > 0)
-    problems.error(
-      WHOLE_FILE,
-      "name.needs-upgrade",
-      `the name ${wide} has a character outside Latin-1, which Systole before 1.2 cannot send; upgrade ${firstOnes(older.map(({ name }) => name)).join(", ")} first, or choose another name`,
-    );
   return problems.found;
 }

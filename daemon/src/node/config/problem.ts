@@ -154,7 +154,6 @@ export const PROBLEM_CODES = [
   "medium.too-many",
   "msgfmt.invalid",
   "name.invalid",
-  "name.needs-upgrade",
   "node.address-repeated",
   "node.alone",
   "node.duplicate",

@@ -53,16 +53,19 @@ async function removeDead(machine: Machine, path: string, aside: string): Promis
   machine.files.blocking.remove(aside);
 }
 
-async function refuseWhenTaken(machine: Machine, path: string): Promise<void> {
+/** Throws `CONTROL_REFUSED` if a daemon answers at `path`. Resolves to whether a dead one has left something there. */
+export async function refuseWhenRunning(machine: Machine, path: string): Promise<boolean> {
   const found = await probeSocket(machine, path);
-  if (found.kind === "alive") {
-    const pid = found.pid === undefined ? "" : ` with pid ${found.pid}`;
-    throw refuse(`a daemon is already running${pid}: it answers at ${path}`, {
-      pid: found.pid,
-      exitCode: EXIT_CODES.alreadyRunning,
-    });
-  }
-  if (found.kind === "absent") return;
+  if (found.kind !== "alive") return found.kind !== "absent";
+  const pid = found.pid === undefined ? "" : ` with pid ${found.pid}`;
+  throw refuse(`a daemon is already running${pid}: it answers at ${path}`, {
+    pid: found.pid,
+    exitCode: EXIT_CODES.alreadyRunning,
+  });
+}
+
+async function refuseWhenTaken(machine: Machine, path: string): Promise<void> {
+  if (!(await refuseWhenRunning(machine, path))) return;
   if (!machine.files.blocking.linkInfo(path).isSocket())
     throw refuse(`${path} is not a socket, so the daemon cannot listen there; delete it`);
   await removeDead(machine, path, join(dirname(path), `.old-${randomName()}`));

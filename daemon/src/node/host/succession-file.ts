@@ -73,7 +73,7 @@ export class SuccessionFile implements Succession {
     }
   }
 
-  /** `noQuorum` changes when the cluster gets a quorum, and says nothing about the groups that run. It is in the hash because release 1.0.0 has it there. */
+  /** `noQuorum` changes when the cluster gets a quorum, and says nothing about the groups that run. It is in the hash because 1.2 has it there. */
   private isAdoptable(groups: string): boolean {
     if (groups === this.groups) return true;
     const { model } = this;
@@ -124,13 +124,13 @@ export class SuccessionFile implements Succession {
 function groupsIn(model: ClusterModel): string {
   const { self, nodes, groups, resources, placement, providers } = withFormerScript(model);
   const { policy, membership } = providers;
-  // Release 1.0.0 had no `clone`, which follows from the placement.
+  // `clone` follows from the placement.
   const specs = resources.map(({ clone: _clone, ...spec }) => spec);
   const what = [self, nodes, groups, specs, placement, policy, membership];
   return createHash("sha256").update(JSON.stringify(what)).digest("hex");
 }
 
-/** Release 1.0.0 ran `FORMER_SCRIPT` by its init script, and knew no key `handover`. That script and the native agent each find what the other has started. */
+/** The model as 1.2 hashes it: without `handover`, and with the init script of `FORMER_SCRIPT`, which finds what the native agent has started. */
 function withFormerScript(model: ClusterModel): ClusterModel {
   const members = model.groups.flatMap(({ resources }) => resources);
   const isPlain = (name: string): boolean =>

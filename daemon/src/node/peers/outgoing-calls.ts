@@ -21,10 +21,10 @@ const PIECE_PAUSE_MS = 8;
 /** Retransmission with exponential backoff: the interval begins at this value and doubles up to the longest. */
 const FIRST_REPEAT_MS = 100;
 const LONGEST_REPEAT_MS = 2000;
-/** Time limit for the reply to `open`. An older Systole ignores calls, and can be recognised only by this timeout. */
+/** Time limit for the reply to `open`. */
 const OPEN_MS = 2000;
 
-const SILENT = failure("silent", "the node has just failed, cannot be reached, or runs an older Systole");
+const SILENT = failure("silent", "the node has just failed, or cannot be reached");
 export const REFUSALS = {
   busy: failure("busy", "too many calls are under way; try again in a moment"),
   insecure: failure(

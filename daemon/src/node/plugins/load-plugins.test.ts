@@ -12,9 +12,9 @@ import { loadPlugin, loadPlugins } from "./load-plugins.js";
 const code = (name: string) => `
 import { writeFileSync } from "node:fs";
 writeFileSync(new URL("./ran", import.meta.url), "");
-export default { kind: "systole.plugin", sdk: "0.1.0", name: "${name}", runtimes: ["node"], register() {} };
+export default { kind: "systole.plugin", sdk: "1.0.0", name: "${name}", runtimes: ["node"], register() {} };
 `;
-const COMPATIBLE = { "@systole/sdk": "^0.1.0" };
+const COMPATIBLE = { "@systole/sdk": "^1.0.0" };
 
 let root: string;
 
@@ -58,7 +58,7 @@ describe("loading a plugin", () => {
     expect(problems).toEqual([]);
     expect(model.plugins).toEqual([{ ...use, use: "agent-queue" }]);
     expect(loaded).toMatchObject([
-      { configuredAs: "./queue", packageName: "@acme/queue", version: "1.2.3", sdkRange: "^0.1.0" },
+      { configuredAs: "./queue", packageName: "@acme/queue", version: "1.2.3", sdkRange: "^1.0.0" },
     ]);
   });
 

@@ -1,12 +1,6 @@
 // Loads the plugins of a configuration. Each package is checked before any of its code runs. Code that throws or never ends is reported as a
 // problem of that plugin, and does not end the daemon.
-import {
-  EARLIER_SDK_VERSION,
-  HOST_SDK_VERSION,
-  isPlugin,
-  type ClusterModel,
-  type PluginUse,
-} from "@systole/core";
+import { HOST_SDK_VERSION, isPlugin, type ClusterModel, type PluginUse } from "@systole/core";
 import { errorText, SystoleError } from "@systole/core/errors";
 import type { Plugin } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
@@ -172,9 +166,8 @@ function sdkMismatch(range: string | undefined): string | undefined {
   if (range === undefined)
     return `does not name the SDK for which it was built; its author must add \`"${SDK_PACKAGE}": "^${HOST_SDK_VERSION}"\` to peerDependencies`;
   const fits =
-    rangeAllows(range, HOST_SDK_VERSION) ||
     earlierSdksIn(range).some((version) => rangeAllows(range, version)) ||
-    rangeAllows(range, EARLIER_SDK_VERSION);
+    rangeAllows(range, HOST_SDK_VERSION);
   if (fits === undefined)
     return `requires ${SDK_PACKAGE} "${range}", which is not a range of versions; its author must write one such as "^${HOST_SDK_VERSION}"`;
   if (fits) return undefined;

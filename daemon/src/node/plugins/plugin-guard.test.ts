@@ -30,7 +30,7 @@ beforeEach(() => {
 function loaded(name: string): LoadedPlugin {
   const plugin = {
     kind: "systole.plugin",
-    sdk: "0.1.0",
+    sdk: "1.0.0",
     name,
     runtimes: ["node"],
     register: () => undefined,
@@ -41,7 +41,7 @@ function loaded(name: string): LoadedPlugin {
     plugin,
     packageName: `@acme/${name}`,
     version: "1.0.0",
-    sdkRange: "^0.1.0",
+    sdkRange: "^1.0.0",
     directory,
   };
 }

@@ -1,13 +1,6 @@
 // `systole apply`, in two phases as in two-phase commit: every living node checks the new systole.yaml and reserves itself for it, and only if all
 // accept is it committed to the cluster record. Each node then applies what the record has, also one that was away.
-import {
-  isSameData,
-  type ClusterModel,
-  everyNodeBut,
-  firstOnes,
-  namesOfMembers,
-  tooLongFor,
-} from "@systole/core";
+import { isSameData, type ClusterModel, everyNodeBut, firstOnes, namesOfMembers } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import type { MemberChange, RecordChange } from "@systole/core/ports";
 import * as v from "valibot";
@@ -204,8 +197,6 @@ export class Agreement {
       return { ok: false, reason: `nothing was changed: ${errors.map(sentenceOf).join("; ")}` };
     const { systoleYamlText: text } = change.next;
     if (text === undefined || !change.next.isWhole) return { ok: false, reason: `${IN_HA_CF}; ${BY_HAND}` };
-    const tooLong = tooLongFor(handle.status().nodes.find(({ older }) => older)?.name, text);
-    if (tooLong !== undefined) return { ok: false, reason: `nothing was changed: ${tooLong}` };
     const { failure } = this.follower;
     if (failure?.isFormer === true && examined.overwrite !== true)
       return {
@@ -244,23 +235,15 @@ export class Agreement {
   private async commit(
     { change, recorded, base, wasMerged }: Proposal & Required<Pick<Proposal, "change" | "recorded">>,
     members: MemberChange,
-    { remarks, asked, hasOlder }: JointResult,
+    { remarks, asked }: JointResult,
     signal: AbortSignal,
   ): Promise<Agreed> {
     const {
       handle,
       configuration: { model },
     } = this.init;
-    const [staying, before] = [
-      model.nodes.filter((name) => change.next.model.nodes.includes(name)),
-      decodeRecorded(base),
-    ];
-    // A node that is away may be of an earlier release.
-    const isWhole =
-      !hasOlder && (before.digests !== undefined || staying.every((name) => asked.includes(name)));
-    const text = isWhole ? encodeRecorded(recorded) : recorded.text;
+    const text = encodeRecorded(recorded);
     const present = this.follower.recorded()?.text ?? "";
-    // A coordinator of an earlier release ignores `base`.
     if (![base, text].includes(present)) return OVERTAKEN;
     // Only one node asks, because each would take the question of another for an owner.
     const taken =
@@ -289,6 +272,7 @@ export class Agreement {
     await unlessAborted(this.caughtUp(), signal);
     const unusable = await this.failuresAmong(asked);
     if (unusable !== "") return { ok: false, reason: unusable, unusable, mayStillHappen: true };
+    const staying = model.nodes.filter((name) => change.next.model.nodes.includes(name));
     const outcome = this.outcome(change, staying);
     return { ...answer, ...outcome, reason: [outcome.reason, ...firstOnes(remarks)].join("; ") };
   }

@@ -24,7 +24,7 @@ export const LoggedChange = v.object({
   atMs: v.number(),
   /** Where the command was given. */
   node: v.string(),
-  /** Absent: the daemon made the change by itself, or is of an earlier release. */
+  /** Absent: the daemon made the change by itself. */
   user: v.optional(v.string()),
   settings: v.array(SettingChange),
 });

@@ -15,7 +15,6 @@ import type { Installation } from "../../kit/machine.js";
 import type { GivenFile } from "../config/config-file.js";
 import type { EffectiveValue } from "../config/effective-values.js";
 import { withoutSettings, SECTION } from "../config/feature-settings.js";
-import { namesForNewerNodes } from "../config/names.js";
 import { Problems, WHOLE_FILE, type Position, type Problem } from "../config/problem.js";
 import type { GoodConfig, LoadedConfig, LoadOptions } from "../config/read-config.js";
 import type { UsableKeys } from "../config/signing-keys.js";
@@ -61,7 +60,7 @@ export interface ExamineRequest {
   readonly rival?: { readonly text: string; readonly base: string } | undefined;
   /** The file is an operator's, and is merged with what was applied since its base. Says what a conflict does. */
   readonly onConflict?: "refuse" | "overwrite";
-  /** Absent: the nodes have agreed on nothing yet, or the daemon is of an earlier release. */
+  /** Absent: the nodes have agreed on nothing yet. */
   readonly lineage?: Lineage | undefined;
   /** When the daemon started, by the wall clock. Absent: it looks for new code of its plugins itself. */
   readonly startedAtMs?: number;
@@ -100,8 +99,6 @@ export interface Examined {
   readonly settings?: SettingChange[];
   /** The quorum settings with which this node follows the agreement. */
   readonly quorum?: unknown;
-  /** For daemons of earlier releases: `file` is to be written even if no group changes. */
-  readonly hasOtherNodes?: boolean;
   /** The agreed text with the changes of `rival`. */
   readonly united?: { readonly text: string; readonly hasConflicts: boolean };
   /** The operator's file lacked changes that were applied since its base. */
@@ -231,11 +228,7 @@ export function obstaclesInCluster(
       "change.needs-restart",
       `only ${living.length} of ${model.nodes.length} nodes would run, which is no majority; add one node, start it, and then add the next`,
     );
-  return [
-    ...inResources.found,
-    ...namesForNewerNodes(running, model, nodes, resourcesPath),
-    ...inSettings.found,
-  ];
+  return [...inResources.found, ...inSettings.found];
 }
 
 const OTHER_ARBITER =

@@ -9,7 +9,7 @@ import { applyOrUndo, type ChangeOnTrial, LONGEST_WATCH_MS } from "./undo-change
 
 const TYPE = "systole_trial";
 const ASK_EVERY_MS = 1000;
-/** Deputies act one after the other, because an earlier one may be of release 1.1, or may have restarted. */
+/** Deputies act one after the other, because an earlier one may have restarted. */
 const TURN_MS = 3000;
 /** A node that takes a group over does not try its new services, so they may fail only after their start, and at their first monitor. */
 const AFTER_REST_MS = 15_000;

@@ -258,7 +258,7 @@ async function examineAgreed(
       ...found,
       hasUnagreed: true,
       isEdited,
-      ...(file !== undefined && { file, hasOtherNodes: true }),
+      ...(file !== undefined && { file }),
     };
   }
   const isReadOnly = await machine.files.checkAccess(options.haDirectory, "write").then(
@@ -268,7 +268,6 @@ async function examineAgreed(
   return {
     ...found,
     file: agreedFile(machine.installation, { own: there.text, agreed: text }),
-    hasOtherNodes: true,
     isEdited,
     isReadOnly,
   };
@@ -396,7 +395,7 @@ function changeTo(
   running: Running,
   reloaded: readonly string[],
 ): Change {
-  const next = asKnownTo(running, runningBy(loaded));
+  const next = runningBy(loaded);
   const rules = changedRules(installation, running.model, next.model);
   const [before = "", after = ""] = [running.systoleYamlText, loaded.systoleYamlText];
   const changedKeys = isAlikeIn(READ_AT_START, before, after)
@@ -408,18 +407,6 @@ function changeTo(
     ...(rules !== undefined && { rules }),
     needsRestart: needsRestart(installation, running, loaded, changedKeys),
   };
-}
-
-/**
- * After an upgrade in place, a daemon of release 1.0 asks this program. It refuses a model with parts that it does not know: the addresses of the
- * nodes, which today's models always have, and in its first form the name of the cluster.
- */
-function asKnownTo({ model, effective }: Running, next: Running): Running {
-  if (model.nodeAddresses !== undefined) return next;
-  const { nodeAddresses: _addresses, ...named } = next.model;
-  const { cluster: _cluster, ...unnamed } = named;
-  const knowsNoName = model.cluster === undefined && effective.some(({ key }) => key === "cluster");
-  return { ...next, model: knowsNoName ? unnamed : named };
 }
 
 /** From authkeys, or from where systole.yaml says when that is the whole configuration. */

@@ -47,7 +47,7 @@ const Word = v.variant("say", [
     ask: Ask,
     problems: v.pipe(v.array(v.pipe(v.string(), v.maxLength(MAX_SENTENCE))), v.maxLength(MAX_PROBLEMS)),
     remark: v.optional(v.pipe(v.string(), v.maxLength(MAX_SENTENCE))),
-    /** The node follows the start settings and the secret files of the record too. Absent: it is of release 1.1 or earlier. */
+    /** Only sent: without it a 1.2 peer would not record the whole configuration. */
     followsWhole: v.optional(v.boolean()),
   }),
   v.object({ say: v.literal("done"), ask: Ask }),
@@ -94,8 +94,6 @@ export interface JointCheckInit {
 export interface JointResult {
   readonly remarks: readonly string[];
   readonly asked: readonly string[];
-  /** One of them follows only the shared keys of the record. */
-  readonly hasOlder: boolean;
 }
 
 interface Promised {
@@ -125,8 +123,6 @@ export class JointCheck {
   private isAsking = false;
   /** The remarks of the nodes about that request. */
   private remarks: string[] = [];
-  /** The nodes that have answered with `followsWhole`. */
-  private readonly modern = new Set<string>();
 
   constructor(
     private readonly machine: Machine,
@@ -139,7 +135,6 @@ export class JointCheck {
       const { from, message } = happening;
       const word = readCheckWord(message);
       if (word?.say === "done") this.release(word.ask);
-      if (word?.say === "checked" && word.followsWhole === true) this.modern.add(from);
       if (word?.say === "checked") this.answered(from, word.ask, word);
       if (word?.say === "check")
         void this.answer(word, from).then(({ problems, remark }) =>
@@ -181,7 +176,6 @@ export class JointCheck {
     if (this.isAsking) return [applyingText(self)];
     this.isAsking = true;
     this.remarks = [];
-    this.modern.clear();
     const ask = randomUuid(this.machine.system);
     try {
       for (const round of [[first], living.filter((name) => name !== first)]) {
@@ -192,8 +186,7 @@ export class JointCheck {
         );
         if (problems.length > 0) return problems;
       }
-      const older = living.filter((name) => name !== self && !this.modern.has(name));
-      return await then({ remarks: this.remarks.toSorted(), asked: living, hasOlder: older.length > 0 });
+      return await then({ remarks: this.remarks.toSorted(), asked: living });
     } finally {
       this.isAsking = false;
       this.release(ask);
@@ -298,7 +291,7 @@ export class JointCheck {
 
 const APPLYING = "is applying another configuration";
 
-/** Whether a refusal is due to another change. All releases say so in these words. */
+/** Whether a refusal is due to another change. 1.2 uses the same words. */
 export const isCollision = (reason: string): boolean =>
   reason.includes(APPLYING) || reason.includes("another configuration was applied meanwhile");
 

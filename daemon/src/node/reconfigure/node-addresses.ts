@@ -13,7 +13,7 @@ export type AskState = (node: string, timeoutMs: number) => Promise<NodeAnswer>;
 
 const ADVICE = "correct the address, give it to the machine first, or add --force if it gets it later";
 
-/** A node of an earlier release answers too, with a refusal. */
+/** A refusal is an answer too. */
 const isSilent = (answer: NodeAnswer): boolean =>
   !answer.ok && (answer.code === "timeout" || answer.code === "silent");
 

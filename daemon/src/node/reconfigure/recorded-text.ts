@@ -1,5 +1,5 @@
 // The configuration as the cluster record has it: the text of a systole.yaml, and a last line with digests. That line says that the whole text binds
-// all nodes. Without it, as among nodes of release 1.1, only the keys of `agreedKeys` do. It is a comment, so that every release can read the text.
+// all nodes. Without it only the keys of `agreedKeys` do. It is a comment, so the text stays valid YAML.
 import { createHash } from "node:crypto";
 import { parsedJson, type PolicyView } from "@systole/core/ports";
 import * as v from "valibot";
@@ -7,7 +7,7 @@ import * as v from "valibot";
 const MARK = "\n#systole-digests ";
 
 const Digests = v.object({
-  /** Of the text above the line. A node of an earlier release may edit the text, and leave the line. */
+  /** Of the text above the line. */
   text: v.string(),
   /** Of the start settings, so that a node need not parse the text to see that they have stayed. Packed plugins have their digests among them. */
   settings: v.string(),

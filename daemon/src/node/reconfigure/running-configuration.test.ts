@@ -64,17 +64,6 @@ describe("a changed configuration", () => {
     expect(await changes("timings:", "# as they were\ntimings:")).toMatchObject({ groups: [], errors: [] });
   });
 
-  it("is none to a daemon of 1.0.0, whose model lacks the name of the cluster and the addresses", async () => {
-    made = makeWholeDirectory(`cluster: web\n${FILE}`);
-    const former = runningIn(made.path, undefined, (request, facts) => {
-      const { cluster: _cluster, nodeAddresses: _addresses, ...model } = request.running.model;
-      return examine(machine, { ...request, running: { ...request.running, model } }, facts);
-    });
-    const { change } = await former.consider();
-    expect(change).toMatchObject({ groups: [], needsRestart: [] });
-    expect([change?.rules, change?.next.model.cluster]).toEqual([undefined, undefined]);
-  });
-
   it("restarts what depends on the change, and nothing because of an address", async () => {
     expect(await changes("drain: 5s", "drain: 9s")).toMatchObject({
       groups: [["web", "changed", "nginx", "nginx"]],

@@ -103,7 +103,7 @@ async function withAgreed(
   const isRenumbered =
     hasOwnAddress(machine.system, [...written.values()].flat()) &&
     !hasOwnAddress(machine.system, [...listed.values()].flat());
-  // Earlier releases let a cluster grow by edits of all files.
+  // An operator may have added a node by editing all files.
   const kept = [...written.keys()].filter((name) => (listed.has(name) ? isRenumbered : heard.includes(name)));
   const whole = await read(edit.agreedFile(machine.installation, { own, agreed, kept }));
   const withOwnGroups = await read(

@@ -4,7 +4,7 @@ import * as v from "valibot";
 import { GroupChange } from "./group-changes.js";
 import { Finding, Ledger } from "./ledger.js";
 
-/** After this many failed calls in a row a node does not take part, as one with an earlier version. It is then called seldom. */
+/** After this many failed calls in a row a node does not take part. It is then called seldom. */
 const ATTEMPTS = 3;
 const RETRY_MS = 60_000;
 

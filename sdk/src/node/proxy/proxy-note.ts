@@ -24,15 +24,13 @@ export interface ProxyNote {
 export async function readProxyNote(path: string): Promise<ProxyNote | undefined> {
   const [first, second = "", third] = (await readNote(path)).split("\n");
   if (third === undefined) return undefined;
-  // The format of HAProxy's agent in release 1.0.
-  if (first === "idle" || first === "serving") return { use: first, worker: second, digest: third };
   if (first !== (await bootId()) || (second !== "warm" && second !== "serving")) return undefined;
   const [digest = "", worker = "", use] = third.split(" ");
   if (second === "serving") return { use: second, digest, worker };
   return { use: use === "standby" ? use : "idle", digest, worker };
 }
 
-/** The second line is for the agent of nginx in release 1.0, which knows no other word there. */
+/** Three lines: the boot id; `serving` or `warm`; digest, worker and use. */
 export async function writeProxyNote(path: string, { use, digest, worker }: ProxyNote): Promise<void> {
   await writeNote(
     path,

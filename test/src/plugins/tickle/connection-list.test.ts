@@ -92,7 +92,7 @@ describe("a peer gets", () => {
     expect(sent[2]).toMatchObject({ base: undefined, changes: [{ added: ["a", "b"] }] });
   });
 
-  it("ever fewer calls if it runs an older version", async () => {
+  it("ever fewer calls if it lacks the plugin", async () => {
     const sent = await sentFor(always(200, { ip: ["a"] }), () => "fails");
     expect(sent.map(({ second }) => second)).toEqual([0, 1, 3, 7, 15, 31, 63, 123, 183]);
   });

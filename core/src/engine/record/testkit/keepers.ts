@@ -216,7 +216,6 @@ export function stepAmong(
     awaitsFence: false,
     isApart: false,
     follows,
-    hasSmallFrames: false,
   });
   keeper.step(nowMs);
 }

@@ -21,7 +21,7 @@ import { agreedFile, isAgreedAlike, settingsOf } from "../../../node/reconfigure
 import type { Digests } from "../../../node/reconfigure/recorded-text.js";
 import type { StatusDocument } from "../../../node/status/status-schema.js";
 import type { Commit } from "./commit-steps.js";
-import { editAllNodes, requireTimeToAdopt, type RollingEditOptions, UNCOMMITTED } from "./edit-all-nodes.js";
+import { editAllNodes, requireTimeToAdopt, type RollingEditOptions } from "./edit-all-nodes.js";
 import { needsAllNodes, timingsBetween, whyUnsafe, withAddressesBetween } from "./mixed-settings.js";
 import type { NamedEdit } from "./named-edits.js";
 import { Fetched } from "./secret-files.js";
@@ -70,7 +70,7 @@ type ApplyShared = (files?: Digests["files"]) => Promise<Answer>;
 const PLAN_MS = 60_000;
 const OVERWRITE = "`systole apply --overwrite` replaces that";
 
-/** Undefined: the nodes do not share one file, or the daemon is of an earlier release. */
+/** Undefined: the nodes do not share one file. */
 export async function planSettings(
   machine: Machine,
   file: GivenFile,
@@ -122,12 +122,7 @@ export async function planSettings(
     }
   }
   for (const peer of changes.length > 0 ? texts : [])
-    if (!peer.ok)
-      refusals.push(
-        peer.code === "unsupported"
-          ? `${peer.node} runs an earlier release, which cannot take over ${namesOf(changes)}; update it first`
-          : `${peer.node}: ${peer.reason}`,
-      );
+    if (!peer.ok) refusals.push(`${peer.node}: ${peer.reason}`);
   const refusal = refusals.find((one) => one !== undefined);
   const editedFiles = await editedSecrets(machine, runDir, status.node, file.text);
   return { file, running: own.value, status, changes, refusal, remarks, editedFiles };
@@ -177,7 +172,7 @@ export async function applyWhole(
     await copyPlugins(machine, plan, options);
     const done = await (plan.changes.length === 0
       ? applyShared(files)
-      : applySettings(machine, plan, options, files, applyShared));
+      : applySettings(machine, plan, options, files));
     if (done.ok || done.mayStillHappen || isCopied) await logFiles(machine, plan, options, changed);
     return done;
   });
@@ -188,7 +183,7 @@ export async function applyWhole(
   return { ...applied, caveat, reason: `${answer.reason}; ${caveat}` };
 }
 
-/** `kept`: a sentence for each node that keeps other files. A node of an earlier release must have the files itself. */
+/** `kept`: a sentence for each node that keeps other files. */
 async function copyFiles(
   machine: Machine,
   { file, status, running, changes, editedFiles }: SettingsPlan,
@@ -294,7 +289,6 @@ async function applySettings(
   plan: SettingsPlan,
   given: ApplyOptions,
   files: Digests["files"] | undefined,
-  applyShared: ApplyShared,
 ): Promise<Answer> {
   const { file, running, changes, status } = plan;
   if (status.isolation?.serves === false || status.coordinator === null)
@@ -320,7 +314,7 @@ async function applySettings(
   const edit = editOf([...first, ...valuesIn(running.text, postponed)]);
   const { author = newAuthor(machine), undo, force } = given;
   const isAlike = isAgreedAlike(machine.installation, running.text, file.text);
-  const commits = running.recorded !== undefined && (running.recorded !== "nothing" || !isAlike);
+  const commits = running.recorded !== "nothing" || !isAlike;
   const options: RollingEditOptions = {
     ...given,
     author,
@@ -332,15 +326,13 @@ async function applySettings(
   };
   const rolled = await editAllNodes(machine, edit, options);
   if (!rolled.ok) return rolled;
-  // No job commits on a node of release 1.1, which may also have taken this one over.
-  const answer = isAlike || (commits && rolled.reason !== UNCOMMITTED) ? rolled : await applyShared(files);
   const uses = `${everyNodeBut(absentIn(status))} uses the new ${namesOf(changes)}`;
   return {
-    ...answer,
+    ...rolled,
     changed: true,
     reason: isAlike
       ? uses
-      : `${uses}; ${answer.reason.replace(/^every node[^;:]* uses the new configuration: /, "")}`,
+      : `${uses}; ${rolled.reason.replace(/^every node[^;:]* uses the new configuration: /, "")}`,
   };
 }
 

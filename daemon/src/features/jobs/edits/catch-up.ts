@@ -52,9 +52,7 @@ export async function catchUp(
     matched &&
     recorded.digests &&
     changesBetween(machine.installation, matched.settings, runningText(context)).length === 0;
-  const unrecorded = compared.find(
-    ({ followsWhole, changes }) => changes.length > 0 && !(followsWhole && isAsRecorded),
-  );
+  const unrecorded = isAsRecorded ? undefined : compared.find(({ changes }) => changes.length > 0);
   const due = [...dueIn(recorded), ...(unrecorded ? await dueByHistory(unrecorded, context) : [])];
   if (hasOpenJob(machine.files, directories.state)) return { isDone: false };
   const why = await takeOver(due, Math.max(0, ...compared.map(({ keepaliveMs }) => keepaliveMs)), context);
@@ -81,7 +79,7 @@ function changesFor(due: readonly SettingChange[], context: DaemonContext): Sett
   return changesBetween(context.machine.installation, running, wanted);
 }
 
-/** The record lacks the changes that are made beside a node of release 1.1, and the former values of files that were edited by hand. Those changes count that the peer still has. */
+/** The record lacks the former values of files that were edited by hand. Only changes that the peer still has count. */
 async function dueByHistory(
   { peer, changes }: Compared,
   context: DaemonContext,

@@ -36,9 +36,6 @@ export interface RollingEditOptions {
   readonly commit?: Commit | undefined;
 }
 
-/** The answer of a job that has committed nothing. */
-export const UNCOMMITTED = "every node uses the new settings";
-
 /** That of the default preset. With less, a new daemon is rarely up before its peers give up on it. */
 const LEAST_DEAD_MS = 2000;
 
@@ -109,7 +106,8 @@ export function editAllNodes(
       result,
       problem = "an operator has abandoned the change",
     } = await jobs.follow(begun, node, { write });
-    if (state === "done") return { ok: true, reason: result?.reason || UNCOMMITTED, changed: true };
+    if (state === "done")
+      return { ok: true, reason: result?.reason || "every node uses the new settings", changed: true };
     if (state === "refused" || step === "undone") return { ok: false, reason: problem, changed: false };
     return { ok: false, reason: problem, changed: true, mayStillHappen: true };
   });

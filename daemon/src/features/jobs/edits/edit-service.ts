@@ -60,8 +60,8 @@ export const EditState = v.object({
   /** The groups that run on the node, and whether the state of all their resources is known. */
   groups: v.array(v.string()),
   isChecked: v.boolean(),
-  /** The peers that it has just heard, and that hear it. Absent: the daemon is of release 1.0. */
-  hears: v.optional(v.array(v.string())),
+  /** The peers that it has just heard, and that hear it. */
+  hears: v.array(v.string()),
   /** The groups that it could not serve, except those whose agent belongs to a failing plugin that the edit leaves alone. */
   hindered: v.optional(v.array(v.string())),
   /** The plugins that the edit adds or changes and that have failed, each with the problem's text. */

@@ -93,7 +93,7 @@ export function editSteps(worker: Worker, order: EditOrder): Steps {
   };
 }
 
-/** Writes the entry of the history. A node of release 1.1 that has returned meanwhile catches up only with what its history lacks. */
+/** Writes the entry of the history. */
 async function log(
   { host: { machine, runDir } }: Worker,
   edit: NamedEdit,
@@ -220,9 +220,7 @@ async function successorOf(
     const isNew = state.daemon !== before.daemon;
     if (isNew && state.isInEffect === before.isInEffect)
       throw refusal(`${node} heard no peer with it, and has gone back by itself`);
-    const unheard = order.force
-      ? []
-      : (before.hears?.filter((peer) => state.hears?.includes(peer) === false) ?? []);
+    const unheard = order.force ? [] : before.hears.filter((peer) => !state.hears.includes(peer));
     if (isNew && state.isChecked && unheard.length === 0) return state;
     if (isNew && unheard.length > 0) problem = `${node} and ${unheard.join(", ")} no longer hear each other`;
     else heardAtMs = clock.nowMs();

@@ -71,8 +71,8 @@ export type SettingsQuestion = v.InferOutput<typeof Question>;
 export const Running = v.object({
   text: v.string(),
   haDir: v.string(),
-  /** How much of it the record has. Absent: the daemon is of release 1.1. */
-  recorded: v.optional(v.picklist(["nothing", "shared", "whole"])),
+  /** How much of it the record has. */
+  recorded: v.picklist(["nothing", "shared", "whole"]),
   /** A job has given it settings, and has not committed them. */
   isOnTrial: v.optional(v.boolean()),
   /** The start settings of the record, and those that this node has matched last, if they differ. */
@@ -85,7 +85,6 @@ export const Comparison = v.object({
   settings: v.record(v.string(), v.unknown()),
   isBusy: v.boolean(),
   keepaliveMs: v.number(),
-  followsWhole: v.optional(v.boolean()),
 });
 export type Compared = v.InferOutput<typeof Comparison> & { readonly peer: string };
 
@@ -120,6 +119,7 @@ export const settingsService: Service<SettingsQuestion> = {
           settings: mustBeAlike(context),
           isBusy: hasOpenJob(context.machine.files, directories.state),
           keepaliveMs,
+          // Without it a 1.2 peer would not trust the record.
           followsWhole: true,
         };
       }
