@@ -7,6 +7,7 @@
 import { join } from "node:path";
 import { errorText, SystoleError } from "@systole/core/errors";
 import type { Files } from "@systole/core/files";
+import { STEPS } from "./to-format-1.js";
 
 const STAMP = "format";
 const FORMAT = 1;
@@ -32,7 +33,6 @@ export async function migrateState(
     );
   if (await files.exists(directory)) {
     await expectUnused?.();
-    const { STEPS } = await import("./to-format-1.js");
     try {
       for (const step of STEPS) await step(files, directory);
     } catch (cause) {

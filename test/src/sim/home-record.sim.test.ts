@@ -222,7 +222,7 @@ describe("beside a peer without a record", () => {
   });
 
   it.each([
-    ["another policy", ["systole-record"], "bravo does not share"],
+    ["an unsupported release", ["wire", "systole-record"], "bravo does not share"],
     ["heartbeat", ["wire", "systole-record", "systole"], "bravo runs heartbeat"],
   ])("that runs %s, the record is suspended, and requests name the peer", (_, fields, words) => {
     boot();

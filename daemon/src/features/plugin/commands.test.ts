@@ -208,7 +208,7 @@ describe("systole plugin list", () => {
     const lines = out.split("\n").map((line) => line.split(/ {2,}/));
     expect(lines[0]).toEqual(["PLUGIN", "VERSION", "SDK", "RUNTIMES", "PROVIDES", "FROM"]);
     const rows = Object.fromEntries(lines.slice(1).map(([name = "", ...cells]) => [name, cells]));
-    expect(rows["store-map"]?.slice(0, 4)).toEqual(["2.0.0", "0.1.0", "node", "store:map"]);
+    expect(rows["store-map"]?.slice(0, 4)).toEqual(["2.0.0", "1.0.0", "node", "store:map"]);
     expect(rows["transport-udp"]?.[3]).toBe("transport:ucast:lo:10.10.180.222");
   });
 
