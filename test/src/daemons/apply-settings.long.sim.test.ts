@@ -181,7 +181,7 @@ it.each([2, 3])("gives one of %i nodes another address, after or before its mach
   readdress(alpha, second);
   await reported();
 
-  expect(await bravo.must("status")).not.toMatch(/firewall|older Systole/);
+  expect(await bravo.must("status")).not.toMatch(/firewall|too old/);
   await replace(bravo, `${first} `, `${second} `).must("apply");
   await healthy();
   expect(textOf(alpha)).toContain(second);

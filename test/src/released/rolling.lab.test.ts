@@ -17,16 +17,19 @@ describeInLab("a cluster of the last release", () => {
     const programs = new Map(lab.names.map((name) => [name, released]));
     /** Runs the command of the release that the node has. */
     const systole = (name: string, ...args: readonly string[]): Promise<string> =>
-      lab.node(name).host.must([...(programs.get(name) ?? released).command(name).slice(0, 2), ...args]);
+      lab
+        .node(name)
+        .host.must([...(programs.get(name) ?? released).command(name).slice(0, 2), ...args], "", 120_000);
     const replace = async (name: string, program: ClusterProgram): Promise<void> => {
       await lab.inject({ kind: "stop", node: name });
       lab.node(name).become(program);
       programs.set(name, program);
       await lab.start([name]);
     };
-    const applyOn = async (name: string, address: string): Promise<void> => {
-      const groups = `web: { resources: [${WEB}/24] }, more: { resources: [${address}/24] }`;
-      editConfiguration(lab.node(name), `groups: { ${groups} }`);
+    const groups = [`web: { resources: [${WEB}/24] }`];
+    const addGroupOn = async (name: string, address: string): Promise<void> => {
+      groups.push(`of-${name}: { resources: [${address}/24] }`);
+      editConfiguration(lab.node(name), `groups: { ${groups.join(", ")} }`);
       await systole(name, "apply");
       expect(lab.holdersOf(address)).toHaveLength(1);
     };
@@ -36,8 +39,8 @@ describeInLab("a cluster of the last release", () => {
     await lab.servedBy("bravo");
     await systole("alpha", "move", "web", "alpha");
     await lab.servedBy("alpha");
-    await applyOn("alpha", "10.10.180.218");
-    await applyOn("bravo", "10.10.180.219");
+    await addGroupOn("alpha", "10.10.180.218");
+    await addGroupOn("bravo", "10.10.180.219");
     await systole("bravo", "move", "web", "charlie");
     await replace("bravo", PROGRAMS.systole);
     await lab.servedBy("charlie");

@@ -1,5 +1,5 @@
 // The record of a cluster without consensus. The coordinator of each side writes it and sends it to all; a node that hears of a version that it does
-// not contain fetches and merges it. Releases without consensus exchange the same messages.
+// not contain fetches and merges it.
 //
 // Every write survives a merge, so a coordinator that is about to lose its quorum, or to be fenced, should make none. It calls the roll first.
 import { eventEffect } from "../../events/index.js";

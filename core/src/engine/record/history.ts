@@ -24,7 +24,7 @@ export interface History {
   readonly since: number;
   /** The last write of each setting, also of removed ones. */
   readonly marks: Named<Mark>;
-  /** The last write that the record contains, by `NODE LIFE`; by `NODE` for what has passed through a release that keeps no history. */
+  /** The last write that the record contains, by `NODE LIFE`; a bare `NODE` stands for all its lives. */
   readonly seen: Named<number>;
   /** The first configurations that were replaced after `since`. Merging two texts needs their ancestor itself. */
   readonly texts: readonly { readonly mark: Mark | undefined; readonly text: string }[];

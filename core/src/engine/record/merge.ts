@@ -92,14 +92,7 @@ function mergedSettings(
 function sideOf(key: string, { record, history }: KeptRecord, { history: other }: KeptRecord): Side {
   const [value, mark] = [settingsOf(record).get(key), entryOf(history.marks, key)];
   const side = { value, mark, by: (mark ?? record).by, since: history.since };
-  // A release that keeps no history drops the values of plugins too.
-  if (
-    key.startsWith("value ") &&
-    other.since > 0 &&
-    Object.keys(other.seen).every((author) => !author.includes(" "))
-  )
-    return { ...side, isNew: true };
-  // The writes of a merged branch are not among the authors that such a release knows.
+  // An author without a life stands for the whole record up to that version.
   if ((entryOf(other.seen, record.by) ?? 0) >= record.version) return { ...side, isNew: false };
   if (mark !== undefined) return { ...side, isNew: !hasSeen(other, mark) };
   return { ...side, isNew: value !== undefined && areUnrelated(history, other) };

@@ -6,7 +6,7 @@ import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { sanitize, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { ownStatus } from "../../node/control/control-client.js";
-import { unsupportedPeer } from "../../node/peers/unsupported-peers.js";
+import { unsupportedNode } from "../../node/peers/unsupported-peers.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import {
   changed,
@@ -55,7 +55,9 @@ export async function update(
       EXIT_CODES.usage,
     );
   const jobs = new JobClient(machine, askThrough(machine, options.runDir));
-  const { status } = await ownStatus(machine, options.runDir);
+  const { status, version } = await ownStatus(machine, options.runDir);
+  const unsupported = isNew ? unsupportedNode(status, version) : undefined;
+  if (unsupported !== undefined) throw refusal(unsupported);
   const out = options.json === true ? undefined : terminal.out;
   let job = await (isNew
     ? begin(jobs, startOf(command, options, status), options.wait ?? 0, terminal)
@@ -115,8 +117,6 @@ function startOf(command: readonly string[], options: UpdateOptions, status: Sta
       "the command runs without a shell; leave out the quotes, or write `systole update -- sh -c '…'`",
       EXIT_CODES.usage,
     );
-  const unsupported = unsupportedPeer(status);
-  if (unsupported !== undefined) throw refusal(unsupported);
   const all = nodesIn(status);
   const load = (node: string): number => status.groups.filter(({ owner }) => owner === node).length;
   const leads = (node: string): number =>

@@ -26,7 +26,7 @@ const everywhere = (name: string): string =>
   `run ${advised`systole add --everywhere --service ${name}`} on a node`;
 const KEPT = "It is kept beside the new data if there is room, and its directory is no mount point";
 
-/** Asks the inviting node for the files of a group. Undefined: its release cannot tell. */
+/** Asks the inviting node for the files of a group. */
 type ComingFiles = (group: string) => Promise<unknown>;
 
 export class JoiningServices {

@@ -36,7 +36,7 @@ it("finds the machine's address and interface on each network", async () => {
   const made = await offer(TWO_NETWORKS, [FAR, CABLE, LAN], FAR.address);
   expect(parse(made.offer.systoleYaml)).toMatchObject({
     nodes: { bravo: { addresses: [LAN.address, CABLE.address] } },
-    media: [{ unicast: { interface: "ens18" } }, {}, { unicast: { interface: "ens19" } }],
+    overrides: { bravo: { interfaces: { eth0: "ens18", eth1: "ens19" } } },
   });
 });
 

@@ -6,7 +6,7 @@ import type { StatusDocument } from "../status/status-schema.js";
 import { askNode, unlessDaemonIsDown } from "./ask-nodes.js";
 import type { Cost } from "./forecast-service.js";
 
-/** Undefined: the daemon does not answer, is of a release without forecasts, or runs beside heartbeat. */
+/** Undefined: the daemon does not answer, or runs beside heartbeat. */
 export async function askCosts(
   machine: Machine,
   runDirectory: string,

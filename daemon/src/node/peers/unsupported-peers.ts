@@ -10,3 +10,11 @@ interface Status {
 export function unsupportedPeer({ nodes, problems = [] }: Status): string | undefined {
   return nodes.map(({ name }) => unsupportedRelease(name)).find((sentence) => problems.includes(sentence));
 }
+
+/** The same for a command, which may be newer than the daemon of its own machine. `version`: of that daemon. */
+export function unsupportedNode(
+  status: Status & { readonly node: string },
+  version: string,
+): string | undefined {
+  return /^(?:0|1\.[01])\./.test(version) ? unsupportedRelease(status.node) : unsupportedPeer(status);
+}
