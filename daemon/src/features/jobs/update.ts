@@ -6,6 +6,7 @@ import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { sanitize, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { ownStatus } from "../../node/control/control-client.js";
+import { unsupportedNode } from "../../node/peers/unsupported-peers.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import {
   changed,
@@ -54,7 +55,9 @@ export async function update(
       EXIT_CODES.usage,
     );
   const jobs = new JobClient(machine, askThrough(machine, options.runDir));
-  const { status } = await ownStatus(machine, options.runDir);
+  const { status, version } = await ownStatus(machine, options.runDir);
+  const unsupported = isNew ? unsupportedNode(status, version) : undefined;
+  if (unsupported !== undefined) throw refusal(unsupported);
   const out = options.json === true ? undefined : terminal.out;
   let job = await (isNew
     ? begin(jobs, startOf(command, options, status), options.wait ?? 0, terminal)
