@@ -15,6 +15,7 @@ export const PROGRAMS = `${BUILD} --no-build --interop`;
 export const COMPARISON = `${BUILD} --no-build --comparison`;
 const DATABASES = `${BUILD} --no-build --databases`;
 const TARBALL = "node scripts/package.mjs";
+const LAST_RELEASE = "node test/dist/released/build.js";
 const conda = (name) => `node scripts/conda-${name}.mjs`;
 const packaged = (formats) =>
   `node scripts/package-linux.mjs ${formats} --runtime "$(node scripts/node-runtime.mjs)"`;
@@ -36,7 +37,12 @@ export const PARTS = [
     kind: "machine",
     budget: 450,
     files: ["test/src/systemd/*.test.ts"],
-    needs: ["scripts/prepare-systemd.sh", packaged("deb"), "scripts/install-on-disks.sh"],
+    needs: [
+      "scripts/prepare-systemd.sh",
+      packaged("deb"),
+      "scripts/install-on-disks.sh",
+      `${LAST_RELEASE} deb`,
+    ],
     soakNeeds: [TARBALL, packaged("rpm archive")],
   },
   {
@@ -47,7 +53,7 @@ export const PARTS = [
     needs: [DATABASES],
     soakNeeds: ["postgresql", "seaweedfs", "moto"].map(conda),
   },
-  { name: "released", kind: "lab", budget: 200, files: labsIn("released"), needs: [DATABASES] },
+  { name: "released", kind: "lab", budget: 200, files: labsIn("released"), needs: [PROGRAMS, LAST_RELEASE] },
   { name: "interop", kind: "lab", budget: 300, files: labsIn("{interop,placement}"), needs: [PROGRAMS] },
   { name: "hosts", kind: "lab", budget: 150, files: labsIn("hosts"), needs: [PROGRAMS, TARBALL] },
   { name: "clouds", kind: "lab", budget: 100, files: labsIn("clouds"), needs: [PROGRAMS, conda("moto")] },

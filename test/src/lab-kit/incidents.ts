@@ -30,7 +30,7 @@ interface IncidentOptions {
   readonly names: readonly string[];
   /** Further keys that are set before the first daemon starts. */
   readonly settings?: string;
-  /** Further lines of a systole.yaml that is written by hand, for the home rule or an older release. Absent: `init` and `join` make the cluster. */
+  /** Further lines of a systole.yaml that is written by hand, for the home rule. Absent: `init` and `join` make the cluster. */
   readonly byHand?: string;
   /** Runs before the first daemon starts. */
   readonly prepare?: (lab: Lab) => unknown;

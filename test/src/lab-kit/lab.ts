@@ -40,7 +40,7 @@ export interface LabOptions {
   readonly hasSecondNetwork?: boolean;
   /** False: no host answers at the address of the default route. */
   readonly hasGateway?: boolean;
-  /** For a node that will run an older release, or another program. Default: only beside heartbeat. */
+  /** For a node that will run another program. Default: only beside heartbeat. */
   readonly carriesFragments?: boolean;
   /** How often `answers` and `holders` are sampled. Absent: they stay empty. */
   readonly clientIntervalMs?: number;

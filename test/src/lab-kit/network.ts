@@ -12,7 +12,7 @@ interface Attachment {
 interface NetworkOptions {
   /** Default `eth0`. */
   readonly device?: string;
-  /** An ordinary Ethernet, as heartbeat and older releases need it. Default false. */
+  /** An ordinary Ethernet, as heartbeat needs it. Default false. */
   readonly carriesFragments?: boolean;
 }
 

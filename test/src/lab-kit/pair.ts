@@ -14,7 +14,7 @@ export interface PairOptions extends Pick<
   /** The first program of single nodes, for a mixed cluster. Every node then has the files that all programs need. */
   readonly implementations?: Partial<Readonly<Record<NodeName, Implementation>>>;
   readonly variant?: Variant;
-  /** A systole.yaml in place of heartbeat's files: an example of the manual, or one that an older release must read. */
+  /** A systole.yaml in place of heartbeat's files, such as an example of the manual. */
   readonly yaml?: string;
   /** Further files, for both nodes or by node. */
   readonly files?: readonly ViewFile[] | Readonly<Record<NodeName, readonly ViewFile[]>>;

@@ -145,6 +145,8 @@ async function healed(): Promise<void> {
     await boot(name);
     await startDaemon(name);
   }
+  // On an emulated processor each command takes seconds, and would slow down the start.
+  await expect.poll(() => rows.length, PATIENCE).toBeGreaterThan(0);
   const status = () => machine(other(writer())).must(`${SYSTOLE} status || :`);
   await expect.poll(status, PATIENCE).toMatch(/(watchdog armed[^]*){2}files +started/);
   const count = rows.length;

@@ -76,7 +76,8 @@ export async function releasedDebianPackage(release: Release): Promise<string> {
   // Outside the checkout, whose npm packages the build would find.
   const directory = mkdtempSync(join(tmpdir(), "systole-released-"));
   try {
-    const script = `git archive ${COMMITS[release]} | tar -x -C "$0" && cd "$0" && npm run package:deb && mv build/*.deb "$1"`;
+    // A file beside the sources would make them a modified build, with another version.
+    const script = `git archive --prefix=sources/ ${COMMITS[release]} | tar -x -C "$0" && cd "$0/sources" && npm run package:deb && mv build/*.deb "$1"`;
     const bin = dirname(licensedNode(join(directory, "node")));
     const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
     await execute("sh", ["-c", script, directory, finished], { cwd: ROOT, env, timeout: TIMEOUT_MS });
