@@ -28,7 +28,7 @@ it.each([
   await expect(read).rejects.toThrow(/secret cannot be read: it is not UTF-8; .*iconv/);
 });
 
-it("reads a key as earlier releases do", async () => {
+it("reads a key as it is written", async () => {
   const file = await fileWith(Buffer.from("k\xe4y\n\n", "latin1"));
   expect(await readSecret(file, LOCAL_KEYS)).toBe("k\uFFFDy\n");
 });

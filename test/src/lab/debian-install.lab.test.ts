@@ -1,4 +1,5 @@
 // The Debian package on a machine with systemd: installed, set up, upgraded while it serves, removed and purged, and the two units that it ships.
+// @module-tag soak
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -47,7 +48,7 @@ ip link set eth0 up
 ip link set eth1 up
 ip address add 10.99.0.1/24 dev eth0`;
 
-/** Lets the server answer other hosts, as the manual of 1.0.0 describes. */
+/** Lets the server answer other hosts, by a drop-in. */
 const FOR_OTHER_HOSTS = `set -e
 umask 077
 mkdir -p /etc/systole /etc/systemd/system/systole-web.service.d

@@ -24,7 +24,7 @@ export interface History {
   readonly since: number;
   /** The last write of each setting, also of removed ones. */
   readonly marks: Named<Mark>;
-  /** The last write that the record contains, by `NODE LIFE`; by `NODE` for what has passed through a release that keeps no history. */
+  /** The last write that the record contains, by `NODE LIFE`; a bare `NODE` stands for all its lives. */
   readonly seen: Named<number>;
   /** The first configurations that were replaced after `since`. Merging two texts needs their ancestor itself. */
   readonly texts: readonly { readonly mark: Mark | undefined; readonly text: string }[];
@@ -38,12 +38,6 @@ export const readHistory: Read<History> = fields<History>({
   seen: mapOf(count, text),
   texts: listOf(fields({ mark: maybe(readMark), text })),
 });
-
-/** For the record of a release that keeps only the authors of its versions. */
-export function historyOfLine(line: readonly RecordStamp[]): History {
-  const seen = Object.fromEntries(line.map(({ by, version }) => [by, version]));
-  return { since: line.at(-1)?.version ?? 0, marks: {}, seen, texts: [] };
-}
 
 /** The history of a version that every node has. */
 export function sharedHistory({ seen }: History, version: number): History {

@@ -38,16 +38,10 @@ export type RecordMessage =
 
 const TYPE = "systole_record";
 
-/** `isSmall`: without the history, for which a node that needs the record in one datagram has no room. */
-export function recordMessage(kept: KeptRecord, isSmall: boolean): Message {
-  const { history: _, ...small } = kept;
-  return messageOf(isSmall ? small : kept);
-}
-
 /** A record can have megabytes, and is sent again and again until it has arrived. */
-const messages = new WeakMap<object, Message>();
+const messages = new WeakMap<KeptRecord, Message>();
 
-function messageOf(kept: Omit<KeptRecord, "history">): Message {
+export function recordMessage(kept: KeptRecord): Message {
   return messages.getOrInsertComputed(kept, () =>
     textMessage({ t: TYPE, is: "record", record: asciiJson(encodeRecord(kept)) }),
   );
@@ -59,7 +53,6 @@ export function isAboutRecord(message: Message): boolean {
 
 export const ASK_MESSAGE: Message = textMessage({ t: TYPE, is: "ask" });
 
-/** A release that does not know it answers with its record. */
 export const ROLL_CALL_MESSAGE: Message = textMessage({ t: TYPE, is: "ask", only: "presence" });
 export const PRESENT_MESSAGE: Message = textMessage({ t: TYPE, is: "present" });
 
