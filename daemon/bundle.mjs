@@ -10,8 +10,6 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const OUT = "dist/bundle";
 /** Lists the files of the bundle, relative to the checkout. It is written last, so it exists only for a complete bundle. */
 const LIST = join(root, "daemon", OUT, "files.json");
-/** Says which modules each file contains, so that `npm run verify` knows the sources of the files that a test has loaded. */
-const MODULES = join(root, "daemon", OUT, "modules.json");
 /** Packages that are not bundled, because they contain native code, or because they are large and seldom needed. */
 const EXTERNAL = [/^koffi$/, /^serialport$/, /^mqtt$/, /^@aws-sdk\//, /^@clack\//];
 
@@ -141,22 +139,9 @@ function escaped(unit) {
   return `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }
 
-/** Notes in `contents` the modules of each file and the imports of each module. */
-const noteContents = (contents) => ({
-  name: "note-contents",
-  generateBundle(_options, files) {
-    const paths = (ids) => ids.filter((id) => id?.startsWith(root)).map((id) => relative(root, id));
-    for (const { fileName, facadeModuleId, moduleIds } of Object.values(files))
-      contents.files[fileName] = paths([facadeModuleId, ...moduleIds]);
-    for (const id of this.getModuleIds())
-      contents.imports[relative(root, id)] = paths(this.getModuleInfo(id).importedIds);
-  },
-});
-
 /** `inOrder`: wraps each module, so that files may import each other. The start then takes 10 % longer. */
 async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
   const { rolldown } = await import("rolldown");
-  const contents = { files: {}, imports: {} };
   const bundle = await rolldown({
     input: { [name]: join(root, entry) },
     external: EXTERNAL,
@@ -173,7 +158,6 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
       ...(name === "run" ? [importThroughLoader, withoutCommands] : [linkDaemon, lazyBuiltIns]),
       keepModuleUrls(layout),
       escapeNonAscii,
-      noteContents(contents),
     ],
   });
   const ending = form === "cjs" ? "cjs" : "js";
@@ -188,7 +172,7 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
     codeSplitting: { groups },
   });
   await bundle.close();
-  return { chunks: output, contents };
+  return output;
 }
 
 /** Returns the file, relative to the directory of the layout. */
@@ -210,16 +194,16 @@ function hasImportCycle(chunks) {
   return left.size > 0;
 }
 
-/** Writes the bundle. Returns its files, relative to the directory of the layout, and the contents of each program. */
+/** Writes the bundle. Returns its files, relative to the directory of the layout. */
 export async function writeBundle(layout) {
-  const programs = [];
+  const files = [];
   for (const program of PROGRAMS) {
-    const { chunks, contents } = await write(program, layout, false);
-    programs.push(hasImportCycle(chunks) ? (await write(program, layout, true)).contents : contents);
+    let chunks = await write(program, layout, false);
+    if (hasImportCycle(chunks)) chunks = await write(program, layout, true);
+    files.push(...chunks.map(({ fileName }) => fileName));
   }
-  const files = programs.flatMap((contents) => Object.keys(contents.files));
   for (const one of FUNCTIONS) files.push(await writeFunction(one, layout));
-  return { files, programs };
+  return files;
 }
 
 const writtenMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
@@ -233,7 +217,7 @@ function isUpToDate() {
 async function bundleCheckout() {
   const before = existsSync(LIST) ? JSON.parse(readFileSync(LIST, "utf8")) : [];
   rmSync(LIST, { force: true });
-  const { files, programs } = await writeBundle(CHECKOUT);
+  const files = await writeBundle(CHECKOUT);
   // The previous bundle stays, because a running daemon may still load files of it.
   const needed = new Set([...files, ...before]);
   for (const name of packages) {
@@ -241,7 +225,6 @@ async function bundleCheckout() {
     const there = existsSync(directory) ? readdirSync(directory).map((file) => join(name, OUT, file)) : [];
     for (const file of there) if (!needed.has(file)) rmSync(join(root, file));
   }
-  writeFileSync(MODULES, JSON.stringify(programs));
   writeFileSync(LIST, `${JSON.stringify(files, undefined, 1)}\n`);
 }
 

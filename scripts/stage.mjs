@@ -123,7 +123,7 @@ function placeOf(found) {
 const PROCESSORS = ["x64", "arm64"];
 const nativeCode = (tree, processor) => join(tree, `node_modules/@koromix/koffi-linux-${processor}`);
 
-/** Fetches the native code for the other processors. Without it, Systole runs programs such as `ip` instead, so a failure is only reported. */
+/** Fetches the native code for the other processors. A failure is only reported, because the package still runs on this one. */
 function addOtherProcessors() {
   const { version } = manifestOf(join(root, "node_modules/koffi"));
   for (const processor of PROCESSORS.filter((name) => !existsSync(nativeCode(target, name)))) {
@@ -151,7 +151,7 @@ function addOtherProcessors() {
     else {
       rmSync(directory, { recursive: true });
       console.warn(
-        `package: npm cannot fetch koffi for ${processor}; there, programs of the system do its work`,
+        `package: npm cannot fetch koffi for ${processor}; on that processor this package will refuse to start`,
       );
     }
   }

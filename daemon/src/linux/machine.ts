@@ -128,7 +128,7 @@ const installation: Omit<Installation, "offered"> = {
     },
     version: process.versions.node,
   },
-  // In a checkout the build writes it to `dist`. A package has it in the manifest, where an update by 1.0 looks for it too.
+  // In a checkout the build writes it to `dist`. A package has it in the manifest.
   version() {
     const text =
       orUndefined(() => readFileSync(new URL("../../dist/version.json", import.meta.url), "utf8")) ??

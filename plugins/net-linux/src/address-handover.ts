@@ -134,13 +134,7 @@ export class LinuxHandover implements AddressHandover {
   }
 
   async recover(place: Place): Promise<HandoverState | undefined> {
-    const [address, bare] = [scoped(place), checkPlace(place).address];
-    // Version 1.0.0 silences a link-local address without its zone.
-    const former = address === bare ? undefined : (await this.#tables.change({ address: bare })).silence?.job;
-    const [{ silence, forwarding }] = await Promise.all([
-      this.#tables.change({ address, ...(former && { silence: former }) }),
-      former && this.forget(bare),
-    ]);
+    const { silence, forwarding } = await this.#tables.change({ address: scoped(place) });
     if (silence === undefined && forwarding === undefined) return undefined;
     const ownerMac = silence?.job.ownerMac;
     return {

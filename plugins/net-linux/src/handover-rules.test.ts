@@ -75,13 +75,4 @@ describe("the rules of addresses in a planned move", () => {
       addresses: ["10.0.0.100", "10.0.0.7"],
     });
   });
-
-  it("are read from a table of version 1.0.0", () => {
-    const text = `set present {\n type ether_addr\n elements = { 02:00:00:00:00:02 }\n}
-      chain out { arp saddr ip 10.0.0.100 arp saddr ip set 10.0.0.1\n}`;
-    expect(parseTable("arp systole_0a000064", text)).toMatchObject({
-      job: { ...silence, ownerMac: "02:00:00:00:00:02" },
-      addresses: ["10.0.0.100"],
-    });
-  });
 });

@@ -210,7 +210,7 @@ export function parseTable(name: string, text: string): Table {
     text.split(`${words} `)[1]?.split(/\s/u)[0]?.replaceAll('"', "");
   const addressesIn = (set: string, zone: string | undefined): readonly string[] => {
     const elements = parseElements(set, text);
-    // In version 1.0.0 a table has one address, and no set of them.
+    // When all elements have expired, only the name of the table still has an address.
     const addresses = elements.length === 0 ? [named] : elements;
     return zone ? addresses.map((address) => scopedAddress({ address, interface: zone })) : addresses;
   };

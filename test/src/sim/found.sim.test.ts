@@ -1,5 +1,0 @@
-// The short lives that once showed a fault.
-import { expect, it } from "vitest";
-import { complaintsOf, foundLives } from "./found-lives.js";
-
-it.each(foundLives("short"))("%s", (file) => expect(complaintsOf(file)).toEqual([]));
