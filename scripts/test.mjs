@@ -70,7 +70,7 @@ async function testGate() {
   const quick = PARTS.filter(({ name }) => name === "unit" || name === "simulated");
   const labs = LABS.filter(({ name }) => ["real", "lab", "interop", "released"].includes(name));
   const compute = async () => {
-    if (await built) await vitest(quick, [WITHOUT_SOAK, "--exclude=**/*.long.test.ts"]);
+    if (await built) await vitest(quick, [WITHOUT_SOAK]);
   };
   const runLabs = async () => {
     const isInstalled = await step("Debian's programs", PROGRAMS);

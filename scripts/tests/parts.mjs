@@ -73,9 +73,10 @@ export const PARTS = [
     files: [`${SOURCES}/{lives,found}.long.sim.test.ts`],
     needs: [],
   },
-  { name: "long", kind: "simulated", budget: 750, files: [`${SOURCES}/*.long.sim.test.ts`], needs: [] },
-  { name: "simulated", kind: "simulated", budget: 180, files: [`${SOURCES}/*.sim.test.ts`], needs: [] },
-  { name: "unit", kind: "unit", budget: 200, files: [`${SOURCES}/*.test.ts`], needs: [] },
+  { name: "long", kind: "simulated", budget: 810, files: [`${SOURCES}/*.long.sim.test.ts`], needs: [] },
+  { name: "simulated", kind: "simulated", budget: 110, files: [`${SOURCES}/*.sim.test.ts`], needs: [] },
+  { name: "long-unit", kind: "unit", budget: 70, files: [`${SOURCES}/*.long.test.ts`], needs: [] },
+  { name: "unit", kind: "unit", budget: 140, files: [`${SOURCES}/*.test.ts`], needs: [] },
 ];
 
 /** The labs of `npm test`, by a part of their paths. They need only `PROGRAMS`. */

@@ -1,4 +1,4 @@
-// `npm run test:safety -- --table`: runs every safety scenario on Systole, heartbeat 3.0.6 and keepalived, and prints the figures side by
+// `npm run bench:safety`: runs every safety scenario on Systole, heartbeat 3.0.6 and keepalived, and prints the figures side by
 // side. Not a test: nothing here passes or fails.
 // Usage: node table.js [--markdown] [--json] [--only SCENARIO,...] [--set-ups NAME,...] [--at-once N]
 import { cpus, release } from "node:os";
@@ -23,7 +23,6 @@ function parseTableOptions(args: readonly string[]): TableOptions {
   const { values } = parseArgs({
     args: [...args],
     options: {
-      table: { type: "boolean", default: true },
       markdown: { type: "boolean", default: false },
       json: { type: "boolean", default: false },
       only: { type: "string", default: "" },
