@@ -7,7 +7,7 @@ import { AUTHENTICATOR } from "../sim/simulated-cluster.js";
 
 const FOLDER = new URL("../../scenarios/", import.meta.url);
 const FILES = readdirSync(FOLDER).filter((name) => name.endsWith(".txt"));
-const UPDATE = "UPDATE=1 npm run test:simulated -- test/src/scenarios";
+const UPDATE = "UPDATE=1 npm run test:long -- test/src/scenarios";
 const SHOWN_LINES = 40;
 
 /** The lines that differ: `-` before those of the file, `+` before the new ones. */
