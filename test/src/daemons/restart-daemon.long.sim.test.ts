@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { daemons } from "./in-test.js";
 import { installScript } from "./machine/scripts.js";
-import { stop } from "./operator.js";
+import { set, stop } from "./operator.js";
 import { ADDRESS } from "./simulated-daemons.js";
 
 it("waits for the check of each resource, and reports a group that has stopped", async () => {
@@ -22,6 +22,27 @@ it("waits for the check of each resource, and reports a group that has stopped",
   await expect(alpha.must("restart-daemon")).rejects.toThrow(
     /with 1:\n.*but \w+ did not keep running on this node/,
   );
+});
+
+it("is refused, like `check`, while the file of a password is not UTF-8", async () => {
+  const { alpha } = await daemons(1);
+  alpha.write("/etc/ha.d/token", "Bearer pass\n", 0o600);
+  set(alpha, {
+    alerts: [{ webhook: "http://192.0.2.99/", headers: { Authorization: { file: "/etc/ha.d/token" } } }],
+  });
+  await alpha.must("apply");
+  alpha.files.write("/etc/ha.d/token", Buffer.from("\uFEFFBearer pass\n", "utf16le"), { mode: 0o600 });
+  await expect(alpha.must("check")).rejects.toThrow(/token cannot be read: it is not UTF-8/);
+  await expect(alpha.must("restart-daemon")).rejects.toThrow(/the configuration has errors/);
+});
+
+it("gives the reason if the installed program cannot check the configuration", async () => {
+  const cluster = await daemons(1);
+  const { alpha } = cluster;
+  const answer = alpha.systole("restart-daemon");
+  await cluster.until(() => alpha.process("examine-configuration") !== undefined);
+  alpha.process("examine-configuration")?.signal("SIGKILL");
+  expect(await answer).toMatchObject({ code: 1, err: expect.stringContaining("could not be checked") });
 });
 
 it("fails when the new daemon has begun anew", async () => {

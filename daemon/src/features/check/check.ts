@@ -11,6 +11,7 @@ import { readConfig, type LoadedConfig } from "../../node/config/read-config.js"
 import { resourceRisks } from "../../node/config/resource-risks.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
 import {
+  misencodedSecrets,
   missingSecrets,
   refusals,
   resourceRemarks,
@@ -82,6 +83,7 @@ export async function check(
     ...(isHere
       ? [
           ...machineProblems(machine, haDir),
+          ...(await misencodedSecrets(machine, loaded)),
           ...(await missingSecrets(machine, loaded, options.haDir)),
           ...(await unfitResources(machine, loaded)),
           ...(await resourceRemarks(machine, loaded)),

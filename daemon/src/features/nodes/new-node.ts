@@ -27,7 +27,12 @@ import {
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
 import { HOOK_MS, type ManagedResource } from "../../node/plugins/lone-setup.js";
-import { missingSecrets, refusals, unfitResources } from "../../node/plugins/plugin-problems.js";
+import {
+  misencodedSecrets,
+  missingSecrets,
+  refusals,
+  unfitResources,
+} from "../../node/plugins/plugin-problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
 import { statusOf } from "./edit-members.js";
@@ -76,6 +81,7 @@ export class NewNode {
       isElsewhere: true,
     });
     const ofMachine = [
+      ...(await misencodedSecrets(this.machine, loaded)),
       ...(await missingSecrets(this.machine, loaded, haDir)),
       ...(await unfitResources(this.machine, loaded)),
     ];

@@ -1,5 +1,6 @@
 // The problems that plugins and agents find in a configuration: wrong settings, unreadable secrets, and resources that cannot run on this machine.
 // Nothing is started.
+import { isUtf8 } from "node:buffer";
 import { join } from "node:path";
 import {
   isSameResource,
@@ -11,6 +12,7 @@ import {
   checkCluster,
   type PluginProblem,
 } from "@systole/core";
+import { NOT_UTF8 } from "@systole/core/files";
 import {
   FenceDevice,
   type GroupMember,
@@ -151,6 +153,34 @@ export async function missingSecrets(
   return problems.found;
 }
 
+/**
+ * Password files that are not UTF-8, of plugins, alerts and resources alike. They are errors, because a daemon would notice only when it must fence a
+ * node or send an alert.
+ */
+export async function misencodedSecrets(
+  machine: Machine,
+  { model, settingsPath }: LoadedConfig,
+): Promise<readonly Problem[]> {
+  const files = new Set([
+    ...sourcesIn(model).flatMap(([path, source]) =>
+      typeof source === "object" && "file" in source && !isKey(path) ? source.file : [],
+    ),
+    ...(model?.resources ?? []).flatMap(({ parameterFiles = {} }) => Object.values(parameterFiles)),
+  ]);
+  const problems = new Problems(settingsPath);
+  for (const file of files) {
+    const bytes = await machine.files.read(file).catch(() => undefined);
+    if (bytes !== undefined && !isUtf8(bytes))
+      problems.error(WHOLE_FILE, "file.encoding", `${file} cannot be read: ${NOT_UTF8}`);
+  }
+  return problems.found;
+}
+
+/** The key of a witness or a function may have any bytes, because its file is copied to the other side unchanged. */
+function isKey(path: readonly PropertyKey[]): boolean {
+  return path.at(-1) === "key";
+}
+
 export interface AgentRefusal {
   /** The name that it has in the model. */
   readonly resource: string;
@@ -230,7 +260,8 @@ interface UnreadableSecret {
 export async function unreadableSecrets(
   machine: Machine,
   plugins: readonly PluginUse[],
-  places: SecretPlaces = secretsOn(machine.files, machine.process.env).passwords,
+  // This reader takes any bytes: `misencodedSecrets` reports the encoding.
+  places: SecretPlaces = secretsOn(machine.files, machine.process.env).keys,
 ): Promise<readonly UnreadableSecret[]> {
   const found: UnreadableSecret[] = [];
   for (const { use: plugin, with: config } of plugins)

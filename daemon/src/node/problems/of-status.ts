@@ -350,7 +350,7 @@ export const STATUS_PROBLEMS = {
     text: "{reason}",
     matters:
       "a fault between nodes can leave a group on two nodes or on none; for a problem of a plugin, see its manual",
-    advice: "do what the message says, on the node that reports it",
+    advice: "do what the message says",
     meaning: "A fault between nodes, such as two with the same UUID, or one that a plugin reports.",
   },
 } as const;

@@ -23,7 +23,12 @@ import { keysOf, readAuthKeys, type UsableKeys } from "../config/signing-keys.js
 import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
 import { hasNewSecret } from "../config/systole-yaml/reader.js";
 import { failureOnTrial } from "../plugins/lone-providers.js";
-import { refusals, reloadedResources, unfitResources } from "../plugins/plugin-problems.js";
+import {
+  misencodedSecrets,
+  refusals,
+  reloadedResources,
+  unfitResources,
+} from "../plugins/plugin-problems.js";
 import { pluginsWithNewCode } from "./changed-code.js";
 import {
   BY_KEYS,
@@ -311,6 +316,7 @@ async function examined(
     ...loaded.problems,
     ...(await refusals(machine, loaded, options.haDirectory)),
     ...(isAgreed ? [] : untypableNames(loaded, namesIn(running.model))),
+    ...(isAgreed ? [] : await misencodedSecrets(machine, loaded)),
     ...(facts === undefined
       ? await unfit(machine, loaded, running, isForAll === true || isUndo === true)
       : []),

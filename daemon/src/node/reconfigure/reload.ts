@@ -117,7 +117,7 @@ export class Reloads {
   /** Leaves the groups to the next daemon, when no change is on trial any more. */
   depart(handle: ClusterHandle, how: Restart): Promise<Answer> {
     return this.watches.beforeRestart(async () => {
-      const reason = await this.obstacleToRestart(how.ignoresEdits);
+      const reason = await this.obstacleToRestart(how.ignoresEdits).catch(errorText);
       if (reason !== undefined) return { ok: false, reason };
       await this.configuration.settled();
       return handle.depart(how);
