@@ -16,14 +16,7 @@ const SPAWNING = ["--max-semi-space-size=8", "--single-threaded-gc"];
 
 type Settings = TestProjectInlineConfiguration["test"];
 
-const WITH_REAL_TIMERS: Settings = {
-  setupFiles: ["test/src/end-with-runner.ts", "test/src/no-stray-signals.ts"],
-  // A lab waits for about half of its time. More labs at once would delay each other's heartbeats.
-  maxWorkers: availableParallelism() + 1,
-  sequence: { groupOrder: 2 },
-};
-/** The daemons of a lab have a higher priority than qemu, and a guest that they starve is rightly reset by its watchdog. */
-const BEFORE_LABS: Settings = { maxWorkers: 1, sequence: { groupOrder: 1 } };
+const setupFiles = ["test/src/end-with-runner.ts", "test/src/no-stray-signals.ts"];
 
 const KINDS: Record<Part["kind"], Settings> = {
   unit: {
@@ -41,14 +34,24 @@ const KINDS: Record<Part["kind"], Settings> = {
     server: { deps: { external: [/\/dist\//] } },
   },
   lab: {
-    ...WITH_REAL_TIMERS,
+    setupFiles,
+    // A lab waits for about half of its time. More labs at once would delay each other's heartbeats.
+    maxWorkers: availableParallelism() + 1,
+    sequence: { groupOrder: 2 },
     execArgv: [...SPAWNING, ...SHORT],
     // The table of docs/safety.md keeps the machine busy for two minutes.
     env: { SAFETY_BUSY_SECONDS: process.env.SAFETY_BUSY_SECONDS ?? "10" },
     testTimeout: 240_000,
     hookTimeout: 120_000,
   },
-  machine: { ...WITH_REAL_TIMERS, testTimeout: 900_000, hookTimeout: 600_000 },
+  // These run alone, before the labs. A machine that is starved is rightly taken for dead, or reset by its watchdog.
+  machine: {
+    setupFiles,
+    maxWorkers: 1,
+    sequence: { groupOrder: 1 },
+    testTimeout: 900_000,
+    hookTimeout: 600_000,
+  },
 };
 
 function project(part: Part): TestProjectInlineConfiguration {
@@ -68,7 +71,6 @@ function project(part: Part): TestProjectInlineConfiguration {
       testTimeout: 120_000,
       expect: { poll: { timeout: 30_000 } },
       ...KINDS[part.kind],
-      ...(part.name === "machines" && BEFORE_LABS),
       ...(part.name === "interop" && { globalSetup: ["test/src/interop/act-records.ts"] }),
     },
   };

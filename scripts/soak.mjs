@@ -19,7 +19,7 @@ const SIMULATOR = [
 ].map((kind) => `npm run sim -- --from SEED --seeds 40 ${kind}`.trim());
 const FUZZER = "npm run fuzz -- --minutes 1 --seed SEED";
 /** A test file has something new to try if it has tests that are tagged soak, or makes random choices. */
-const HAS_MORE = /@module-tag soak|"soak"|\/seeds\.js"|from "fast-check"/;
+const HAS_MORE = /@module-tag soak|"soak"|\/(soak|seeds)\.js"|from "fast-check"/;
 
 const testFiles = PARTS.flatMap((part) => {
   const { include, exclude } = patternsOf(part);

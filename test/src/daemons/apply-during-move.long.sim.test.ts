@@ -1,6 +1,7 @@
 // A new service that does not start costs no request, whether it is applied just before a slow move, or in any of its stages.
 // It is undone even if its command or its daemon ends.
 import { expect, it } from "vitest";
+import { eachInSoak } from "../soak.js";
 import { expectNoLoss } from "./client.js";
 import { joined } from "./clusters.js";
 import { installScript } from "./machine/scripts.js";
@@ -27,7 +28,7 @@ async function serving(servers = ["alpha", "charlie"]) {
   return site;
 }
 
-it.each([
+eachInSoak([
   ["alpha", 500],
   ["bravo", 4000],
   ["charlie", 4000],
@@ -42,7 +43,7 @@ it.each([
   await cluster.pass(DRAIN_MS);
 });
 
-it.each([
+eachInSoak([
   ["charlie", "move web charlie"],
   ["bravo", "ban web alpha"],
   ["alpha", "node standby"],
@@ -60,7 +61,7 @@ it.each([
   await cluster.pass(DRAIN_MS);
 });
 
-it.each([0, 500, 1500, 3000])("undoes a change on a node %i ms after a failback is due", async (ms) => {
+eachInSoak([0, 500, 1500, 3000])("undoes a change on a node %i ms after a failback is due", async (ms) => {
   const { cluster, alpha, bravo, servedBy } = await serving();
   const homed = (...services: string[]) => {
     const { groups, resources } = web(...services);
@@ -78,7 +79,7 @@ it.each([0, 500, 1500, 3000])("undoes a change on a node %i ms after a failback 
   await cluster.pass(DRAIN_MS);
 });
 
-it.each(["web", "side"])(
+eachInSoak(["web", "side"])(
   "lets the failback of two joined groups wait for a slow new service of %s",
   async (changed) => {
     const { cluster, alpha, charlie, servedBy } = await joined(3, (one) => {
@@ -109,7 +110,7 @@ it.each(["web", "side"])(
   },
 );
 
-it.each([
+eachInSoak([
   ["bravo", "move web charlie"],
   ["bravo", "stop"],
   ["alpha", "stop"],
@@ -128,7 +129,7 @@ it.each([
   expect(cluster.events("daemon.configuration.undone")).toEqual([]);
 });
 
-it.each(["", "/root/new.yaml"])(
+eachInSoak(["", "/root/new.yaml"])(
   "reports the undo to all that have applied a broken file %s at once",
   async (file) => {
     const { cluster, alpha, bravo, charlie } = await serving(["alpha"]);
@@ -158,7 +159,7 @@ it("changes nothing if the move outlasts the command", async () => {
   expect(await alpha.must("config history")).toBe(history);
 });
 
-it.each(
+eachInSoak(
   ["stop", "restart-daemon"].flatMap((command) =>
     (["alpha", "bravo"] as const).flatMap((name) => [0, 300].map((ms) => [command, name, ms] as const)),
   ),
@@ -175,13 +176,16 @@ it.each(
   expect(new Set((await charlie.systole("status")).out.match(/flawed|shop/g))).toEqual(new Set(["shop"]));
 });
 
-it.each([0.001, 0.1, 1])("undoes a change although the command has given up after %d s", async (seconds) => {
-  const { cluster, bravo, charlie } = await serving(["alpha"]);
-  await set(bravo, web("flawed", "shop")).systole(`apply --timeout ${seconds}`);
-  await cluster.pass(20_000);
-  expect(cluster.events("daemon.configuration.undone")).toHaveLength(1);
-  expect(new Set((await charlie.systole("status")).out.match(/flawed|shop/g))).toEqual(new Set(["shop"]));
-});
+eachInSoak([0.001, 0.1, 1])(
+  "undoes a change although the command has given up after %d s",
+  async (seconds) => {
+    const { cluster, bravo, charlie } = await serving(["alpha"]);
+    await set(bravo, web("flawed", "shop")).systole(`apply --timeout ${seconds}`);
+    await cluster.pass(20_000);
+    expect(cluster.events("daemon.configuration.undone")).toHaveLength(1);
+    expect(new Set((await charlie.systole("status")).out.match(/flawed|shop/g))).toEqual(new Set(["shop"]));
+  },
+);
 
 it("says that the outcome is unknown if the daemon stops before the change is at rest", async () => {
   const { cluster, bravo } = await joined(3, (one) => installScript(one, "shop", [], 8080, 50_000));

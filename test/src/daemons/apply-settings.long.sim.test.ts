@@ -1,5 +1,6 @@
 // `systole apply` changes what daemons read only at their start: one edit and one command on one node, and no request is lost.
 import { expect, it } from "vitest";
+import { eachInSoak } from "../soak.js";
 import { expectNoLoss } from "./client.js";
 import { joined, STATE } from "./clusters.js";
 import type { SimulatedMachine as Machine } from "./machine/machine.js";
@@ -91,7 +92,7 @@ it("passes through timings that go with both, if the new keepalive is too long f
   await atRest();
 });
 
-it.each([
+eachInSoak([
   [
     { keepalive: "200ms", deadtime: "3s" },
     { keepalive: "4s", deadtime: "14s" },
@@ -171,7 +172,7 @@ function readdress({ card }: Machine, address: string): void {
   Object.assign(card, { address }).add({ address, family: 4, prefixLength: 24, interface: "eth0" });
 }
 
-it.each([2, 3])("gives one of %i nodes another address, after or before its machine", async (count) => {
+eachInSoak([2, 3])("gives one of %i nodes another address, after or before its machine", async (count) => {
   const { cluster, alpha, bravo, healthy } = await joined(count);
   const [first, second] = [alpha.card.address, "192.0.2.52"];
   const alert = expect.objectContaining({ name: "address-differs", text: saying(second) });

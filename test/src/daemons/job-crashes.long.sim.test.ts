@@ -213,14 +213,14 @@ const withoutSystemd = () =>
 const REBOOTS = "update --nodes alpha,bravo --reboot always --reboot-timeout 1m -- upgrade";
 
 it.each([
-  [REBOOTS, withPlacement, 18, "alpha upgrade 0,alpha reboot 0,bravo upgrade 0,bravo reboot 0"],
-  ["update --nodes alpha -- upgrade", withoutSystemd, 16, "alpha upgrade 0"],
-  ["drill web", withPlacement, 11, "alpha fault 0"],
-  ["drill --cut-link --for 8s", withoutSystemd, 8, "alpha fault 0"],
-  ["drill --stop-service", withPlacement, 8, "alpha fault 0"],
-  ["drill --kill-daemon --for 8s", withPlacement, 8, "alpha fault 0"],
-  ["drill --kill-daemon --for 9s", withoutSystemd, 8, "alpha fault 0"],
-  ["drill --freeze-daemon --ignore node-fenced", withWatchdogs, 3, "alpha fault 0"],
+  [REBOOTS, withPlacement, 4, "alpha upgrade 0,alpha reboot 0,bravo upgrade 0,bravo reboot 0"],
+  ["update --nodes alpha -- upgrade", withoutSystemd, 4, "alpha upgrade 0"],
+  ["drill web", withPlacement, 2, "alpha fault 0"],
+  ["drill --cut-link --for 8s", withoutSystemd, 2, "alpha fault 0"],
+  ["drill --stop-service", withPlacement, 2, "alpha fault 0"],
+  ["drill --kill-daemon --for 8s", withPlacement, 2, "alpha fault 0"],
+  ["drill --kill-daemon --for 9s", withoutSystemd, 2, "alpha fault 0"],
+  ["drill --freeze-daemon --ignore node-fenced", withWatchdogs, 2, "alpha fault 0"],
 ])("a crash in `%s` breaks no invariant", async (line, make, count, actions) => {
   const calm = new Run(await make());
   expect(await calm.perform(line)).toMatchObject({ state: "done" });

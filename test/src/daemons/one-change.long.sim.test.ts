@@ -1,5 +1,6 @@
 // A command is one change of one configuration, which the record has and each node matches.
 import { expect, it } from "vitest";
+import { eachInSoak } from "../soak.js";
 import { expectNoLoss } from "./client.js";
 import { joined, STATE } from "./clusters.js";
 import { installScript } from "./machine/scripts.js";
@@ -14,7 +15,7 @@ const withGroup = (one: Machine, resource = `${SECOND}/24`, name = "api") =>
   set(one, { groups: { ...fileOf(one).groups, [name]: { resources: [resource] } } });
 const historyOf = async (one: Machine) => (await ask(one, "config history")).changes.length;
 
-it.each([{}, SLOWER])(
+eachInSoak([{}, SLOWER])(
   "takes the same file with %j from all nodes at once, in any order of its keys, as one step",
   async (settings) => {
     const { cluster, alpha, charlie, all, healthy } = await joined(3);
@@ -77,7 +78,7 @@ it("gives a node all that it has missed from the record alone, also a resource t
   await healthy();
 });
 
-it.each(["rollback", "installation"])(
+eachInSoak(["rollback", "installation"])(
   "keeps a node that lacks an agent in service, until the %s",
   async (end) => {
     const { cluster, alpha, bravo, charlie, healthy, servedBy } = await joined(3);
@@ -106,7 +107,7 @@ it.each(["rollback", "installation"])(
   },
 );
 
-it.each([2, 3])(
+eachInSoak([2, 3])(
   "refuses an address that one of %i nodes lacks, or at which it is not reached",
   async (count) => {
     const { cluster, alpha, bravo, deaths } = await joined(count);
@@ -188,7 +189,7 @@ it("undoes a change on which a node fails after its check, while that node serve
   expect([fileOf(alpha), fileOf(bravo)]).toEqual([first, first]);
 });
 
-it.each([
+eachInSoak([
   ["an open bracket", (text: string) => `${text}watchdog: [\n`],
   ["a wrong value", (text: string) => text.replace("8s", "soon")],
   ["an unknown key", (text: string) => `${text}deadtime: 3s\n`],

@@ -17,22 +17,22 @@ const OWN_CL_STATUS = [process.execPath, LAUNCHER, "compat", "cl_status"] as con
 
 type Answers = Readonly<Record<string, Answered | undefined>>;
 
-/** The answers of each node to heartbeat's program. */
-async function answersOf(pairing: Pairing): Promise<Readonly<Record<NodeName | "own", Answers>>> {
+/** The answers of each node to heartbeat's program. On Systole's node, `program` asks. */
+async function answersOf(
+  pairing: Pairing,
+  program: readonly string[] = [CL_STATUS],
+): Promise<Readonly<Record<NodeName, Answers>>> {
   const { implementations } = pairing;
   const variant = { ...PATIENT, initdeadSeconds: 3 };
   const lab = await openAtRest({ implementation: "heartbeat", implementations, variant });
   try {
     await untilSilent(lab);
-    const [master, cluster1, own] = await Promise.all([
-      askAll(lab, "master", [CL_STATUS]),
-      askAll(lab, "cluster1", [CL_STATUS]),
-      // Systole's own program starts Node.js for each query, so one cluster is enough.
-      pairing === HEARTBEAT_ON_MASTER ? askAll(lab, "cluster1", OWN_CL_STATUS) : [],
-    ]);
-    return { master: byQuestion(master), cluster1: byQuestion(cluster1), own: byQuestion(own) };
+    const ask = (node: NodeName) =>
+      askAll(lab, node, implementations[node] === "systole" ? program : [CL_STATUS]);
+    const [master, cluster1] = await Promise.all([ask("master"), ask("cluster1")]);
+    return { master: byQuestion(master), cluster1: byQuestion(cluster1) };
   } finally {
-    await lab?.close();
+    await lab.close();
   }
 }
 
@@ -53,20 +53,21 @@ function byQuestion(answers: readonly Answered[]): Answers {
 
 describeInterop("cl_status", () => {
   let heartbeats: Readonly<Record<NodeName, Answers>>;
-  let systoles: Readonly<Record<NodeName | "own", Answers>>;
+  let systoles: Readonly<Record<NodeName, Answers>>;
 
   beforeAll(async () => {
     const [one, other] = await Promise.all([answersOf(HEARTBEAT_ON_MASTER), answersOf(SYSTOLE_ON_MASTER)]);
     heartbeats = { master: one.master, cluster1: other.cluster1 };
-    systoles = { master: other.master, cluster1: one.cluster1, own: one.own };
+    systoles = { master: other.master, cluster1: one.cluster1 };
   }, ASKING_TIMEOUT_MS);
 
   it.each(NODE_NAMES)("heartbeat's program gets from Systole on %s what heartbeat answers", (node) => {
     expect(systoles[node]).toEqual(heartbeats[node]);
   });
 
-  it("Systole's own program prints the same", () => {
-    expect(systoles.own).toEqual(heartbeats.cluster1);
+  // It starts Node.js for each question.
+  it("Systole's own program prints the same", { timeout: ASKING_TIMEOUT_MS, tags: "soak" }, async () => {
+    expect((await answersOf(HEARTBEAT_ON_MASTER, OWN_CL_STATUS)).cluster1).toEqual(heartbeats.cluster1);
   });
 
   it("reports client programs on the peer with either daemon there", () => {

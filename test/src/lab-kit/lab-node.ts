@@ -178,7 +178,9 @@ export class LabNode {
     // Repeated, because a process can start another one before it is killed.
     const isOver = (): boolean => {
       const found = find();
-      for (const { pid } of found) sendSignal(pid, "SIGKILL");
+      // All stop first, so that none sees another one die: heartbeat's processes would log an emergency.
+      for (const signal of ["SIGSTOP", "SIGKILL"] as const)
+        for (const { pid } of found) sendSignal(pid, signal);
       this.daemon?.kill("SIGCONT"); // See `thaw`.
       return found.length === 0 && !this.isLaunched();
     };

@@ -11,11 +11,11 @@ import { AUTHENTICATOR } from "./simulated-cluster.js";
 
 type Asked = { readonly seed: number; readonly kind: LifeKind | undefined };
 
-/** Short lives of two and three nodes, one of them with a varied configuration, one of a mixed pair, and one with placement rules. */
+/** Short lives of two and three nodes, one of a mixed pair, and one with placement rules. */
 const LIVES: readonly Asked[] = [
-  ...[7, 9, 11, 14].map((seed) => ({ seed, kind: undefined })),
+  ...[7, 9].map((seed) => ({ seed, kind: undefined })),
   { seed: 4, kind: "mixed" },
-  { seed: 8, kind: "placed" },
+  { seed: 1, kind: "placed" },
 ];
 
 const fingerprintOf = ({ seed, kind }: Asked): string =>

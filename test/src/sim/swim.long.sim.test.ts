@@ -47,7 +47,7 @@ function deaths(field: SimulatedMembers): readonly string[] {
   return [...new Set(field.changes.filter(({ to }) => to === "dead").map(({ node }) => node))].toSorted();
 }
 
-it.each([1, 2, 3])("slow nodes come to rest after a time of late frames (seed %i)", (seed) => {
+it.each(seeds([1]))("slow nodes come to rest after a time of late frames (seed %i)", (seed) => {
   const field = settled(20, seed);
   field.workMs = TIMINGS.keepaliveMs / 40;
   field.travelMs = [500, 1000];
@@ -62,14 +62,14 @@ it.each([1, 2, 3])("slow nodes come to rest after a time of late frames (seed %i
 });
 
 describe("with a healthy network", () => {
-  it.each([1, 2, 3])("no node is declared dead while a tenth of all frames is lost (seed %i)", (seed) => {
+  it.each(seeds([1]))("no node is declared dead while a tenth of all frames is lost (seed %i)", (seed) => {
     const field = settled(16, seed);
     field.loss = 0.1;
     field.run(20_000);
     expect(field.changes).toEqual([]);
   });
 
-  it.each([1, 2, 3])("no node is declared dead while frames take up to a keepalive (seed %i)", (seed) => {
+  it.each(seeds([1]))("no node is declared dead while frames take up to a keepalive (seed %i)", (seed) => {
     const field = settled(16, seed);
     field.travelMs = [0, TIMINGS.keepaliveMs];
     field.run(20_000);
@@ -91,7 +91,7 @@ describe("with a healthy network", () => {
 });
 
 describe("a node that dies", () => {
-  it.each([1, 2, 3])("is declared dead by all others, and no other node is (seed %i)", (seed) => {
+  it.each(seeds([1]))("is declared dead by all others, and no other node is (seed %i)", (seed) => {
     const field = settled(30, seed);
     const sinceMs = field.nowMs;
     field.kill("node0007");
@@ -170,7 +170,7 @@ describe("a partition", () => {
     expect(believed(field)).toEqual(Array.from({ length: 24 }, () => 24));
   });
 
-  describe.each(seeds(firstSeeds(4)))("into almost equal sides, with seed %i", (seed) => {
+  describe.each(seeds(firstSeeds(1)))("into almost equal sides, with seed %i", (seed) => {
     it.each([5, 11, 21].flatMap((nodes) => [1, 150, 400].map((travelMs) => ({ nodes, travelMs }))))(
       "is noticed before the first death ($nodes nodes, frames take up to $travelMs ms)",
       ({ nodes, travelMs }) => {
@@ -224,7 +224,7 @@ describe("a partition", () => {
   );
 });
 
-describe.each(seeds(firstSeeds(4)))("a partial cut, with seed %i", (seed) => {
+describe.each(seeds(firstSeeds(1)))("a partial cut, with seed %i", (seed) => {
   it.each([3, 11])("is noticed in time by a node that hears %i nodes and is not heard", (nodes) => {
     const field = settled(nodes, seed);
     field.reaches = (from) => from !== "node0001";

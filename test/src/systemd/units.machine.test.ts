@@ -105,30 +105,34 @@ it.each([
   await alpha.must(`${runs}; systole cleanup`);
 });
 
-it("leaves a unit stopped while the package manager works, but restarts one that crashes meanwhile", async () => {
-  const runs = async () => (await alpha.run("systemctl is-active postgresql@15-main")).stdout.trim();
-  await alpha.must(HOLD_LOCK);
-  const events = await eventsDuring(alpha, async () => {
-    await alpha.must("systemctl stop postgresql@15-main");
-    await expect.poll(() => statusOf(alpha), PATIENCE).toContain("the package manager is at work");
-    await alpha.must("sleep 3");
-    expect(await runs()).toBe("inactive");
-    await alpha.must("systemctl stop installer");
-    await runsOn(alpha);
-  });
-  expect([events.includes("resource.paused"), events.includes("resource.failed")]).toEqual([true, false]);
+it(
+  "leaves a unit stopped while the package manager works, but restarts one that crashes meanwhile",
+  { tags: "soak" },
+  async () => {
+    const runs = async () => (await alpha.run("systemctl is-active postgresql@15-main")).stdout.trim();
+    await alpha.must(HOLD_LOCK);
+    const events = await eventsDuring(alpha, async () => {
+      await alpha.must("systemctl stop postgresql@15-main");
+      await expect.poll(() => statusOf(alpha), PATIENCE).toContain("the package manager is at work");
+      await alpha.must("sleep 3");
+      expect(await runs()).toBe("inactive");
+      await alpha.must("systemctl stop installer");
+      await runsOn(alpha);
+    });
+    expect([events.includes("resource.paused"), events.includes("resource.failed")]).toEqual([true, false]);
 
-  await alpha.must(HOLD_LOCK);
-  const crash = await eventsDuring(alpha, async () => {
-    await alpha.must("kill -9 $(pgrep -o postgres)");
-    await expect.poll(() => statusOf(alpha), PATIENCE).toContain("failed");
-    await runsOn(alpha);
-  });
-  expect(crash).not.toContain("resource.paused");
-  await alpha.must("systemctl stop installer; systole cleanup");
-});
+    await alpha.must(HOLD_LOCK);
+    const crash = await eventsDuring(alpha, async () => {
+      await alpha.must("kill -9 $(pgrep -o postgres)");
+      await expect.poll(() => statusOf(alpha), PATIENCE).toContain("failed");
+      await runsOn(alpha);
+    });
+    expect(crash).not.toContain("resource.paused");
+    await alpha.must("systemctl stop installer; systole cleanup");
+  },
+);
 
-it("sees no failure while systemd executes itself again", async () => {
+it("sees no failure while systemd executes itself again", { tags: "soak" }, async () => {
   const events = await eventsDuring(alpha, () =>
     alpha.must("for _ in $(seq 60); do systemctl daemon-reexec || :; sleep 0.2; done"),
   );
@@ -147,14 +151,18 @@ it.each(["storage", "postgresql@15-main"])(
   },
 );
 
-it("runs what a script starts in a scope, and tells when its program was replaced", async () => {
-  expect(await alpha.must("cat /proc/$(pgrep -x labour)/cgroup")).toMatch(/\/systole-worker-\w+\.scope$/);
-  expect(await said(alpha, "doctor")).not.toContain("was replaced");
-  await alpha.must("cp --remove-destination /bin/sleep /usr/local/bin/labour");
-  expect(await said(alpha, "doctor")).toContain("/usr/local/bin/labour was replaced");
-});
+it(
+  "runs what a script starts in a scope, and tells when its program was replaced",
+  { tags: "soak" },
+  async () => {
+    expect(await alpha.must("cat /proc/$(pgrep -x labour)/cgroup")).toMatch(/\/systole-worker-\w+\.scope$/);
+    expect(await said(alpha, "doctor")).not.toContain("was replaced");
+    await alpha.must("cp --remove-destination /bin/sleep /usr/local/bin/labour");
+    expect(await said(alpha, "doctor")).toContain("/usr/local/bin/labour was replaced");
+  },
+);
 
-it("fails `systemctl reload` for a wrong file, and goes on", async () => {
+it("fails `systemctl reload` for a wrong file, and goes on", { tags: "soak" }, async () => {
   await alpha.must("systemctl reload systole; echo 'bogus: 1' >> /etc/ha.d/systole.yaml");
   expect((await alpha.run("systemctl reload systole")).code).toBe(1);
   await alpha.must("sed -i /^bogus/d /etc/ha.d/systole.yaml; systemctl is-active systole");

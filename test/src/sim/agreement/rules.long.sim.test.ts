@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
+import { eachInSoak } from "../../soak.js";
 import { type Bounds, explore, findViolation, loadRules } from "./explore.js";
 
-it.each<Bounds>([
+eachInSoak<Bounds>([
   { campaigns: 2, proposals: 3, voters: ["abc", "a", "ax"] },
   { campaigns: 2, proposals: 3, voters: ["ab", "abc"], fault: "restart" },
   { campaigns: 2, proposals: 2, voters: ["abc"], fault: "lost disk" },
@@ -13,7 +14,7 @@ it.each<Bounds>([
   expect(states).toBeGreaterThan(50_000);
 });
 
-it.each<Bounds>([
+eachInSoak<Bounds>([
   { campaigns: 3, proposals: 4, voters: ["a", "b", "a"] },
   { campaigns: 5, proposals: 6, voters: ["abc", "a", "b", "ab", "Abc"], fault: "lost disk" },
 ])("they hold on random paths within %j", async (bounds) => {

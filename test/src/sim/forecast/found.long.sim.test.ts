@@ -1,4 +1,5 @@
 // Lives in which a forecast was wrong, or the engine did not keep to it.
+// @module-tag soak
 import { expect, it } from "vitest";
 import { forecastLife } from "./life.js";
 
