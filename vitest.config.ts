@@ -28,6 +28,8 @@ const KINDS: Record<Part["kind"], Settings> = {
   simulated: {
     execArgv: COMPUTING,
     maxWorkers: availableParallelism(),
+    // After the unit tests, some of which have real timers and should end before the labs begin.
+    sequence: { groupOrder: 3 },
     // These tests have a low priority beside labs.
     testTimeout: 900_000,
     hookTimeout: 900_000,

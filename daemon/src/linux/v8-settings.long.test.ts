@@ -52,7 +52,9 @@ it("keeps the heap of a daemon with few resources small, however long it is busy
 it("keeps the heap of a daemon with many resources small at rest, and lets it grow before a takeover", async () => {
   const atRest =
     "noteResources(1000); performance.eventLoopUtilization = () => ({ utilization: 0.2 }); endInterval()";
-  expect(new Set(await heapsWith(atRest)).size).toBe(1);
+  // In a run that takes some seconds, V8 also shrinks the heap.
+  const heaps = await heapsWith(atRest);
+  expect(Math.max(...heaps)).toBe(heaps[0]);
   const [before = 0, after] = await heapsWith(`${atRest}; noteEvent("group.claimed")`);
   expect(after).toBeGreaterThan(before);
 });
