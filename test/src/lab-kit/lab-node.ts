@@ -81,6 +81,9 @@ export class LabNode {
 
   /** Sends SIGKILL to every process of the daemon, but not to its services. */
   killHard(): Promise<void> {
+    // heartbeat's processes stop first, because they would log the death of their master as an emergency.
+    if (this.implementation === "heartbeat")
+      for (const { pid } of this.daemonProcesses()) sendSignal(pid, "SIGSTOP");
     return this.kill(() => this.daemonProcesses());
   }
 
@@ -178,9 +181,7 @@ export class LabNode {
     // Repeated, because a process can start another one before it is killed.
     const isOver = (): boolean => {
       const found = find();
-      // All stop first, so that none sees another one die: heartbeat's processes would log an emergency.
-      for (const signal of ["SIGSTOP", "SIGKILL"] as const)
-        for (const { pid } of found) sendSignal(pid, signal);
+      for (const { pid } of found) sendSignal(pid, "SIGKILL");
       this.daemon?.kill("SIGCONT"); // See `thaw`.
       return found.length === 0 && !this.isLaunched();
     };
