@@ -19,7 +19,7 @@ export const ABSENT_CLASSES: readonly (Pick<SimClass, "name" | "of"> & { readonl
   {
     name: "Logging",
     of: "heartbeat",
-    why: "simulated nodes write no log; `npm run test:long -- explain` reads those of whole daemons",
+    why: "simulated nodes write no log; `npm run test:long -- explain` reads the logs of whole daemons",
   },
   {
     name: "Reattach",

@@ -1,4 +1,4 @@
-// `npm run sim`: runs many simulated lives on all cores, and shrinks and prints those that fail.
+// `npm run sim`: runs many simulated lives on all cores, and shrinks and prints each life that fails.
 import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";

@@ -1,4 +1,4 @@
-// Up to ten random lives of each kind, and those that once showed a fault. The title of a test is the command that repeats its life, and shrinks it if it fails.
+// Up to ten random lives of each kind, and the lives that once showed a fault. The title of a test is the command that repeats its life, and shrinks it if it fails.
 import { expect, it } from "vitest";
 import { firstSeeds } from "../../seeds.js";
 import { lived } from "./lived-seed.js";
