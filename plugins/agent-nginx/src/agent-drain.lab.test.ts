@@ -154,11 +154,20 @@ describe.runIf(mayUseNginx)("the drain of a planned move", () => {
     await start();
     const idle = await keptConnection();
     const drained = fixture.agent.drain(fixture.resource(), live());
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    await ask(idle);
     await fixture.site.configure({ server: "location = / { return 200 edited; }" });
     await drained;
     expect(await page(fixture.site.port)).toBe("hello\n");
     expect(fixture.warnings()).toContain("its configuration was changed and not loaded yet");
     idle.destroy();
+  });
+
+  test("is skipped at once if it begins while the configuration is being written", async () => {
+    await start();
+    await writeFile(fixture.site.file, "");
+    expect(await fixture.agent.drain(fixture.resource(), live())).toMatchObject({ ok: false, kind: "error" });
+    expect(fixture.warnings()).toContain("its configuration was changed and not loaded yet");
   });
 
   test("ends when it is aborted, and a new daemon adopts the same processes", async () => {

@@ -61,7 +61,12 @@ export class NginxAgent extends ProxyAgent<Located, Survey> {
    * next request is under way, so busy ones are left to `keepalive_requests`, which ends them with `Connection: close`.
    */
   drain(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.operate(resource, signal, async ({ site }) => {
+    return this.operate(resource, signal, async (located) => {
+      const { site } = located;
+      // A changed or half-written file may list other ports than nginx listens on.
+      const found = await survey(site);
+      if (found.state === "running" && (await this.hasChanged(located, found)))
+        return this.#skipDrain(NOT_LOADED);
       for (;;) {
         const connections = await connectionsOn(site.configuration.listens, this.#processes, signal);
         if (signal.aborted) return timeout("nginx still had busy connections");
