@@ -63,6 +63,8 @@ export interface NodePlan {
 /** Decides which part of a cluster may serve. It may call `report` later, or never. */
 export interface SimulatedQuorum {
   ask(question: QuorumQuestion, report: (answer: QuorumAnswer) => void): void;
+  /** Answers `quorum.check`: why the node does not reach the host that decides. Absent: there is no such host. */
+  check?(node: string): string | undefined;
   /** Answers `witness.call`. Absent: it is no voter. */
   vote?(from: string, call: unknown, report: (answer: unknown) => void): void;
   /** It has lost its store, and has accepted no record since. */
@@ -135,6 +137,8 @@ export interface Design {
   readonly isolation?: IsolationPolicy;
   /** Default: no quorums. */
   readonly quorums?: ReadonlyMap<string, SimulatedQuorum>;
+  /** Stateless groups whose addresses have `canProbe` may be taken over early. Default true. */
+  readonly earlyTakeover?: boolean;
   /** Who votes on the cluster record. Default: nobody. */
   readonly voting?: VotingRule;
   /** Saving takes `SimNode.flushMs`, and a daemon that ends meanwhile loses the write. Default false. */
@@ -301,6 +305,8 @@ function systoleEngine(design: Design, self: string, life: NodeLife, carriers: r
     isolation,
     deadMs,
     quorum: quorums.size > 0,
+    checksOutside: [...quorums.values()].some((one) => one.check !== undefined),
+    earlyTakeover: design.earlyTakeover !== false,
     ...(placement !== undefined && { placement }),
     restored: life.policy,
     entropy: life.seed.toString(16),

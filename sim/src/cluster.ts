@@ -44,6 +44,10 @@ export class SimulatedCluster extends SimulationLog {
   readonly durationsMs = new Map<string, number>();
   /** Addresses that a host outside the cluster uses. */
   readonly squatted = new Set<string>();
+  /** Addresses for which a switch answers ARP, also when no machine has them. */
+  readonly proxied = new Set<string>();
+  /** The share of probes that are lost while heartbeats pass, from 0 to 1. */
+  probeLoss = 0;
   /** How long an agent takes to start or stop a resource. */
   operationMs = 10;
   /** How long an agent takes for any other operation, such as a status. */
@@ -184,6 +188,7 @@ export class SimulatedCluster extends SimulationLog {
   heal(): void {
     this.network.cuts.clear();
     this.network.weather = FAIR;
+    this.probeLoss = 0;
   }
 
   /** Gives the engine a report of its host about itself. */

@@ -13,10 +13,11 @@ import {
 import { type Frame, frameOf, type Network } from "./network.js";
 import type { Operation, SimNode } from "./node.js";
 import { type ClusterPlan, GUARDED_AGENT } from "./cluster-plan.js";
+import { askNetwork, type Segment } from "./probes.js";
 import type { Machines, SharedDisk, SimWatchdog } from "./watchdog.js";
 
 /** What effects need of `SimulatedCluster`. */
-interface Surroundings extends Machines {
+interface Surroundings extends Machines, Segment {
   readonly nodes: ReadonlyMap<string, SimNode>;
   readonly network: Network;
   readonly disk: SharedDisk;
@@ -24,13 +25,11 @@ interface Surroundings extends Machines {
   readonly promotionScores: ReadonlyMap<string, number>;
   readonly promotionAttributes: ReadonlyMap<string, string>;
   readonly notified: ReadonlySet<string>;
-  readonly squatted: ReadonlySet<string>;
   readonly durationsMs: ReadonlyMap<string, number>;
   readonly operationMs: number;
   readonly lookMs: number;
   readonly drainMs: number;
   node(name: string): SimNode;
-  holders(resource: string): readonly string[];
   watchdogOf(name: string): SimWatchdog;
   troubleOf(node: string, resource: string, action: AgentAction): AgentTrouble | undefined;
   leave(node: SimNode, clean: boolean): void;
@@ -42,6 +41,7 @@ export type AgentTrouble = OperationResult | { readonly kind: "hangs" } | { read
 
 /** The delay of things that happen almost immediately. */
 const MOMENT_MS = 1;
+const CHECK_TIMEOUT_MS = 500;
 const CANCELLED: OperationResult = { ok: false, kind: "timeout", reason: "given up" };
 
 export function performEffect(cluster: Surroundings, node: SimNode, effect: EngineEffect): void {
@@ -77,6 +77,8 @@ export function performEffect(cluster: Surroundings, node: SimNode, effect: Engi
       return cluster.leave(node, effect.clean);
     case "quorum.ask":
       return askQuorum(cluster, node, effect.id, effect.question);
+    case "quorum.check":
+      return checkQuorums(cluster, node, effect.id);
     case "fence.request":
       if (effect.onlyIfOff === true && !isSeenOff(cluster, effect.node))
         return refuseFence(cluster, node, effect.id);
@@ -175,7 +177,24 @@ function startOperation(cluster: Surroundings, node: SimNode, id: number, order:
   if (trouble !== undefined && "kind" in trouble && trouble.kind === "hangs")
     return cluster.later(timeoutMs, () => endOperation(cluster, node, operation, timeout));
   const waitMs = mustWait ? takesMs + MOMENT_MS : takesMs;
+  if (action === "elsewhere" && trouble === undefined)
+    return cluster.later(waitMs, () => ask(cluster, node, operation, order, order.probeMs));
   cluster.later(waitMs, () => endOperation(cluster, node, operation, undefined));
+}
+
+/** A probe that gets no answer asks again at the end of its time. */
+function ask(
+  cluster: Surroundings,
+  node: SimNode,
+  operation: Operation,
+  order: AgentOrder,
+  againMs?: number,
+): void {
+  if (node.paused) return node.postpone(() => ask(cluster, node, operation, order, againMs), false);
+  const result = askNetwork(cluster, node, order);
+  if (againMs === undefined || (result.ok && result.state === "running"))
+    return endOperation(cluster, node, operation, result);
+  cluster.later(againMs, () => ask(cluster, node, operation, order));
 }
 
 /** Ends an operation. `result`: undefined if it follows from the state of the resource at this moment. */
@@ -206,8 +225,6 @@ function resultOf(
   if (trouble !== undefined && "ok" in trouble) return trouble;
   if (trouble?.kind === "lies") return { ok: true, state: action === "stop" ? "stopped" : "running" };
   switch (action) {
-    case "elsewhere":
-      return askNetwork(cluster, node, resource);
     case "start":
       node.forfeitedAddresses.delete(resource);
       if (!node.running.has(resource)) node.promoted.delete(resource);
@@ -239,6 +256,7 @@ function resultOf(
     case "adopt":
     case "announce":
     case "drain":
+    case "elsewhere":
     case "notify":
     case "reload":
       break;
@@ -253,14 +271,6 @@ function resultOf(
     ...(cluster.notified.has(resource) && { needsNotifications: true }),
     ...roleAt(cluster, node, resource),
   };
-}
-
-/** The agent asks by ARP, which works even if cuts keep the daemons from hearing each other. */
-function askNetwork(cluster: Surroundings, node: SimNode, resource: string): OperationResult {
-  if (cluster.squatted.has(resource)) return { ok: true, state: "running" };
-  const other = cluster.holders(resource).find((name) => name !== node.name && cluster.node(name).isAwake);
-  if (other === undefined) return { ok: true, state: "stopped" };
-  return { ok: true, state: "running", reason: `${other} answers for ${resource}` };
 }
 
 /** The role and the promotion score that an agent reports if it can promote its resource. */
@@ -289,6 +299,19 @@ function askQuorum(cluster: Surroundings, node: SimNode, id: number, question: Q
         cluster.offer(node, { kind: "quorum.reported", id, answers });
     });
   }
+}
+
+function checkQuorums(cluster: Surroundings, node: SimNode, id: number): void {
+  const { daemons } = node;
+  const answers = [...cluster.plan.quorums].flatMap(([name, quorum]): NamedQuorumAnswer[] => {
+    if (quorum.check === undefined) return [];
+    const reason = quorum.check(node.name);
+    return [{ name, answer: reason === undefined ? { kind: "granted" } : { kind: "unreachable", reason } }];
+  });
+  const isAnswered = answers.some(({ answer }) => answer.kind === "granted");
+  cluster.later(isAnswered ? MOMENT_MS : CHECK_TIMEOUT_MS, () => {
+    if (node.daemons === daemons) cluster.offer(node, { kind: "quorum.reported", id, answers });
+  });
 }
 
 function isSeenOff(cluster: Surroundings, victim: string): boolean {

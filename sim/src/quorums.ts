@@ -9,7 +9,7 @@ const ANSWER_MS = 1;
 
 /**
  * Decides as the plugin quorum-majority does. `tieBreaker`: a witness, or the options that `init` writes, with which the half with the lowest name
- * wins, and either of two nodes. Absent: neither half wins.
+ * wins, and either of two nodes. Absent: neither half wins. For two nodes `reachedOf` is the gateway that `init` names.
  */
 export function majorityOf(
   cluster: SimulatedCluster,
@@ -28,6 +28,7 @@ export function majorityOf(
         report({ kind: lead > 0 || (lead === 0 && winsTie) ? "granted" : "denied" }),
       );
     },
+    ...(witness?.check !== undefined && { check: (node: string) => witness.check?.(node) }),
     vote: (...call) => witness?.vote?.(...call),
     hasForgotten: () => witness?.hasForgotten?.() === true,
   };
@@ -35,12 +36,16 @@ export function majorityOf(
 
 /** Decides as the plugin quorum-ping does: grants the quorum to every node that reaches `end`, which is a name as in `Network.cuts`. */
 export function reachedOf(cluster: SimulatedCluster, end: string): SimulatedQuorum {
+  const check = (node: string): string | undefined =>
+    cluster.network.reaches(node, end) && cluster.network.reaches(end, node)
+      ? undefined
+      : `${end} does not answer`;
   return {
+    check,
     ask: ({ self }, report) => {
-      const { network } = cluster;
-      const answers = network.reaches(self, end) && network.reaches(end, self);
+      const reason = check(self);
       cluster.later(ANSWER_MS, () =>
-        report(answers ? { kind: "granted" } : { kind: "unreachable", reason: `${end} does not answer` }),
+        report(reason === undefined ? { kind: "granted" } : { kind: "unreachable", reason }),
       );
     },
   };

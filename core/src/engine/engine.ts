@@ -69,6 +69,7 @@ type PolicyEffectKind =
   | "watchdog.reset"
   | "mailbox.clear"
   | "quorum.ask"
+  | "quorum.check"
   | "witness.call"
   | "state.persist"
   | "operator.answered"
@@ -84,7 +85,7 @@ export type EngineEffect =
       /** An older node may be listening, so the frame must not be cut into fragments. Absent: false. */
       readonly whole?: true;
     }
-  /** Requests of the policy, unchanged. The runtime must answer every `agent.run` and `quorum.ask`, even if it fails. */
+  /** Requests of the policy, unchanged. The runtime must answer every `agent.run`, `quorum.ask` and `quorum.check`, even if it fails. */
   | Extract<PolicyOutput, { kind: PolicyEffectKind }>
   | { readonly kind: "nodes.persist"; readonly state: unknown }
   /** For programs on this node that watch the cluster. */

@@ -84,6 +84,22 @@ export const LIMITS = {
   elsewhereAgainMs: 3000,
   /** … plus this much for each node before it in the configuration, so that two nodes do not keep detecting each other's questions. */
   elsewhereTurnMs: 700,
+  /** A stateless group that has run before starts when only ARP was answered so many times in a row: a switch may do that for a dead machine. */
+  unprovenAnswers: 3,
+  /** A heartbeat is late this long after it was due. The owner's addresses are then probed in rounds of `probeRoundMs`, each with several questions. */
+  lateMs: 100,
+  probeRoundMs: 100,
+  /** Rounds without an answer before an early takeover. */
+  silentRounds: 3,
+  /** @limit Addresses: Addresses of one node that are probed. A node with more loses its groups only at `deadtime`. */
+  probedAddresses: 64,
+  /** While an owner is heard, its addresses are probed at this interval; after `probeRetryMs` if one has not answered. */
+  probeEveryMs: 60_000,
+  probeRetryMs: 10_000,
+  /** @limit Addresses: Time after an early takeover in which the same group waits for `deadtime`. */
+  earlyAgainMs: 60_000,
+  /** @limit Addresses: Time for which a node without quorum keeps a stateless service and its connections. It stops the group. */
+  holdMs: 60_000,
   /** The quorum is asked every quarter of `deadtime`, but within these bounds. The lower one holds only without a grant. */
   shortestQuorumPauseMs: 250,
   longestQuorumPauseMs: 5000,

@@ -42,6 +42,7 @@ import type { Owned, PlacementStrategy } from "./placement/strategy.js";
 import type { Protocol } from "./protocol.js";
 import { R1Bridge } from "./r1/bridge.js";
 import { isQuestion, isRoutine, Rest } from "./rest.js";
+import { withKinds } from "./rules/stateless.js";
 import { Restarts } from "./runner/restarts.js";
 import { ScoredStrategy } from "./scores/scored-strategy.js";
 import { watchdogObstacles } from "./watchdog/protection.js";
@@ -88,7 +89,10 @@ class Policy implements PolicyMachine {
     const init = { ...given, fencing: given.fencing || given.watchdog !== undefined };
     this.#hasFenceDevices = given.fencing;
     this.placement = new Strategy(init, emit);
-    const { groups, failback } = this.placement.configure(init);
+    const { groups, failback } = this.placement.configure({
+      ...init,
+      groups: withKinds(init.groups, init.placement),
+    });
     const configuration = { ...init, groups: [...groups], nodes: [...init.nodes], failback };
     this.init = configuration;
     this.groups = new Groups({
@@ -123,6 +127,7 @@ class Policy implements PolicyMachine {
       fencing: this.fencing,
       isolation: this.isolation,
       watchdog: this.watchdog,
+      nextId,
       emit,
     });
   }
@@ -148,11 +153,16 @@ class Policy implements PolicyMachine {
     this.nowMs = nowMs;
     if (input.kind === "agent.reported") {
       this.#rest.expect(this.groups.askerOf(input.id)?.runner, input.id, input.result);
-      if (this.placement.passesOn?.(input) !== false) this.groups.report(input.id, input.result, nowMs);
+      const isProbe = this.ownership.suspicion.probed(input.id, input.result, nowMs);
+      if (!isProbe && this.placement.passesOn?.(input) !== false)
+        this.groups.report(input.id, input.result, nowMs);
       if (!this.#rest.isResting()) this.#cached = {};
       if (input.moreFollow === true) return [];
     }
-    if (input.kind === "quorum.reported") this.isolation.reported(input.id, input.answers);
+    if (input.kind === "quorum.reported") {
+      this.isolation.reported(input.id, input.answers);
+      this.ownership.suspicion.network.checked(input.id, input.answers, nowMs);
+    }
     if (this.stepAtRest(input, nodes)) return this.outputs.splice(0);
     this.#cached = {};
     this.decide(input, nodes, nowMs);
@@ -166,6 +176,7 @@ class Policy implements PolicyMachine {
   private stepAtRest(input: PolicyInput, nodes: readonly NodeView[]): boolean {
     const [rest, { nowMs, outputs }] = [this.#rest, this];
     if (!rest.lasts(nodes, nowMs) || !this.isRoutine(input) || !rest.knows(input)) return false;
+    if (nowMs >= this.ownership.suspicion.watchLateness(nodes)) return false;
     if (!rest.monitor(nowMs) || !outputs.every(isQuestion)) return false;
     const isSame = rest.standsAsBefore(this.ownership.judgeIsolation(nodes, nowMs));
     return isSame && outputs.every(isQuestion) && this.watchdog?.needsFullStep() !== true;
@@ -226,6 +237,7 @@ class Policy implements PolicyMachine {
     const { nowMs } = this;
     let next = Math.min(
       this.isolation.deadline(nowMs),
+      this.r1 === undefined ? this.ownership.suspicion.nextLateAtMs(nowMs) : Infinity,
       this.fencing.deadline(nowMs),
       this.watchdog?.deadline(nowMs) ?? Infinity,
     );
@@ -293,7 +305,8 @@ class Policy implements PolicyMachine {
       votings: host.votings ?? (init.quorum === true ? [init.voting] : []),
       leaseNeedsQuorum: watchdog?.lease.needsQuorum === true,
     };
-    return { ...picture, quorum, views: this.viewOfGroups(nodes).groups };
+    const early = ownership.earlyTakers(this.nowMs);
+    return { ...picture, quorum, early, views: this.viewOfGroups(nodes).groups };
   }
 
   violations(): readonly string[] {
@@ -352,7 +365,8 @@ class Policy implements PolicyMachine {
   private reconfigure(change: Reconfigured): void {
     const { init } = this;
     const { nodes = [...init.nodes], failback = init.failback, placement } = change;
-    const configured = this.placement.configure({ ...change, nodes, failback, placement });
+    const groups = withKinds(change.groups, placement);
+    const configured = this.placement.configure({ groups, nodes, failback, placement });
     init.failback = configured.failback;
     this.isolation.configured(nodes);
     init.nodes.splice(0, init.nodes.length, ...nodes);
@@ -403,6 +417,7 @@ class Policy implements PolicyMachine {
         return this.watchdog && this.noteObstacles();
       case "self.judged":
         this.ownership.reports.wasAway(input.self.awayMs, nowMs);
+        this.ownership.suspicion.network.judged(input.self, nowMs);
         if (!this.isolation.judged(input.self, nowMs)) return;
         this.ownership.forgetReports(nodes);
         return this.r1?.wasSuspended();

@@ -6,6 +6,7 @@ import { ASKS_TO_STOP, AT_START, GROUP, MAY_SERVE, requested, SAME_GROUP, SOON, 
 /** The causes with which a group moves although nobody has planned it. */
 export const FAULTS: readonly GroupCause[] = [
   "node-lost",
+  "node-late",
   "node-restarted",
   "failed",
   "unheard",
@@ -50,6 +51,7 @@ export const GROUP_EVENTS = {
       ],
       "record.changed": { ...SOON, unless: { cause: [...FAULTS, "node-leaving"] } },
       "node.changed": { names: "node", ...NO_FAILURE },
+      "node.unanswering": { when: { cause: "node-late" }, names: "node" },
       "fence.done": { names: "node", ...UNASKED },
       "partition.healed": { when: { cause: "partition-healed" } },
       "isolation.judged": { ...MAY_SERVE, ...NO_FAILURE },
@@ -72,6 +74,15 @@ export const GROUP_EVENTS = {
       "group.added": { ...SAME_GROUP, unless: { cause: [...FAULTS, ...ASKED] } },
     },
   }),
+  "group.taken-early": event(
+    "warn",
+    { ...GROUP, by: "text" },
+    "hears that {by} has taken {group} over early, and lets its connections end",
+    {
+      meaning: "This machine has stood still, or was cut off, for less than `deadtime`.",
+      advice: "look for a snapshot, a migration or a fault of the network at that time",
+    },
+  ),
   "group.yielded": event(
     "warn",
     { ...GROUP, "to?": "text", epoch: "number" },

@@ -27,9 +27,25 @@ export const NODE_EVENTS = {
     ({ node, link, to }) => `${to === "dead" ? "no longer hears" : "hears"} ${node} on ${link}`,
     {
       meaning: "A node is heard on a link again, or no longer.",
-      causes: { "self.cut-off": { ...DIES, ...AT_START }, "medium.failed": { ...DIES, ...AT_START } },
+      causes: {
+        "self.cut-off": { ...DIES, ...AT_START },
+        "medium.failed": { ...DIES, ...AT_START },
+        "node.unanswering": { ...DIES, ...SAME_NODE, withinMs: 30_000 },
+      },
     },
   ),
+  "node.unanswering": event(
+    "warn",
+    { ...NODE, silentMs: "number" },
+    "has not heard {node} for {silentMs}, and gets no answer from its addresses",
+    { meaning: "Its stateless groups are taken over early." },
+  ),
+  "node.answering": event("warn", { ...NODE, ...WHY }, "takes no group from {node}: {why}", {
+    meaning:
+      "A node counts as dead, but still serves. A firewall or a broken link may block only the heartbeats.",
+    advice: "check that UDP port 694 is open on both nodes",
+    causes: { "node.changed": { ...SAME_NODE, having: { to: "dead" } } },
+  }),
   "node.report-incomplete": event(
     "warn",
     { ...NODE, advice: "text" },

@@ -225,8 +225,11 @@ type AddressPlace = Pick<AddressSpec, "address" | "interface">;
 export interface AddressHandover {
   /** Why this host cannot do all this, such as `cannot use nftables: …`. Undefined: it can. Changes nothing. */
   obstacle(place: AddressPlace): Promise<string | undefined>;
-  /** Sends an ARP request or a neighbour solicitation for the address. Resolves to the hardware address that answers; undefined if none does. */
-  ownerOf(place: AddressPlace): Promise<string | undefined>;
+  /**
+   * Sends a few ARP requests or neighbour solicitations for the address. Resolves to the hardware address that answers; undefined if none does within
+   * `withinMs`, by default about a second.
+   */
+  ownerOf(place: AddressPlace, withinMs?: number): Promise<string | undefined>;
   /** Also stops running announcements. Call it before the address is added. `ownerMac` is stored for `recover`. */
   silence(place: AddressPlace, ownerMac?: string): Promise<void>;
   /** Ends the silence. With `former`, TCP packets of connections that did not begin on this host go to the former owner. */

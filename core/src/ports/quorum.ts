@@ -37,6 +37,8 @@ export interface Quorum {
    * or return anything. Absent: this can only be found out by asking.
    */
   check?(signal: AbortSignal): Promise<string | undefined>;
+  /** In a cluster of two nodes `check` asks no other host, so it does not show that the network works. Absent: false. */
+  readonly isLocal?: boolean;
   /** The voters on changes of the cluster record. Of several quorums, the first that has it counts. Absent: this quorum has no voters. */
   readonly voting?: Voting;
 }

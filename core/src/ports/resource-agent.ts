@@ -91,6 +91,13 @@ export type OperationResult =
        * that `status` may name a successor. Absent: only the regular monitor finds the end.
        */
       readonly pid?: number;
+      /**
+       * With `running`, of `elsewhere` with `needsProof`: whether the host itself has answered. False: only ARP or neighbour discovery was answered, which
+       * a switch may do for a dead machine.
+       */
+      readonly isProven?: boolean;
+      /** With `running`, of `elsewhere` with `probeMs`: after a `start` with `early`, older connections would reach the host that has answered. */
+      readonly canForward?: boolean;
       /** Added by the runtime, not by agents: the time limit of this operation, if `ResourceAgent.timeLimitMs` has lengthened it. */
       readonly timeLimitMs?: number;
     }
@@ -122,6 +129,14 @@ export interface OperationOptions {
   readonly standby?: boolean;
   /** Of `status`, for a resource that was started here: the pause between its checks, and whether it should be promoted. Absent: a single check. */
   readonly monitor?: { readonly everyMs: number; readonly role?: "promoted" };
+  /** Of `elsewhere`, with `supports.probe`: ask for only this long, and remember the host that answers. */
+  readonly probeMs?: number;
+  /** Of `elsewhere`: say in `isProven` whether the host that answers is alive. */
+  readonly needsProof?: boolean;
+  /** Of `start`, with `supports.probe`: the host that answered the last probe may be alive, so forward its connections to it. */
+  readonly early?: boolean;
+  /** Of `announce`, with `supports.probe`: that host is dead, so forward nothing to it any more. */
+  readonly endsForwarding?: boolean;
   /** With `needsNotifications`, of `notify` and of the actions that are notified: the transition that the operation belongs to. */
   readonly transition?: Transition;
   /** Of `notify`. */
@@ -300,13 +315,22 @@ export interface HandoverCapability {
 /** Tells the network and the clients that an address has moved. The contract tests what `supports` declares. */
 export interface AddressCapability {
   /** Announces on the network where the resource is, for an address with gratuitous ARP. Only with `supports.announce`. */
-  announce?(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult>;
+  announce?(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    options?: OperationOptions,
+  ): Promise<OperationResult>;
   /**
    * Asks the network, not another node, whether another host serves this resource now: `running` with a `reason` that names the host, or `stopped`
    * when no host answers. Must change nothing and return within seconds. Used before `systole apply` adds an address and, with
-   * `supports.elsewhere`, before a node that has never heard a peer starts the resource.
+   * `supports.elsewhere`, before a node that has never heard a peer starts the resource. With `supports.probe` it is also asked whenever the
+   * owner's heartbeat is late.
    */
-  elsewhere?(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult>;
+  elsewhere?(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    options?: OperationOptions,
+  ): Promise<OperationResult>;
   /**
    * The open connections of clients, each as a text of at most 64 characters. Undefined: the resource does not serve here. Asked every few seconds on
    * every node, also during other operations. The other nodes get those that last, for `tickle`.
@@ -351,6 +375,8 @@ export interface ResourceAgent
     /** `warm` knows the option `handover`: the resource can run on two nodes while its group moves. */
     readonly handover?: boolean;
     readonly elsewhere?: boolean;
+    /** It knows the options `probeMs`, `early` and `endsForwarding`, so its address can be taken over before `deadtime`. */
+    readonly probe?: boolean;
     readonly promote?: boolean;
     /** It is a `ReplicatingAgent`: the engine elects the primary among its copies, which then need no fencing. */
     readonly replication?: boolean;

@@ -31,6 +31,8 @@ export interface GroupMember {
   readonly isAddress?: boolean;
   /** The agent can ask the network whether another host serves it (`supports.elsewhere`). */
   readonly tellsElsewhere?: boolean;
+  /** The agent can probe its owner, and take it over early (`supports.probe`). */
+  readonly canProbe?: boolean;
   /** The agent can promote it (`supports.promote`). */
   readonly canPromote?: boolean;
   /** The agent's status may never report that it runs (`supports.silentStatus`). */
@@ -48,6 +50,8 @@ export interface GroupSpec {
   readonly warm?: boolean;
   /** Set for a copy of this group, which runs only on `home`. Absent: the group runs once, on any node. */
   readonly copyOf?: string;
+  /** Set by the policy: no harm is done if the group runs twice. Absent: it is exclusive. */
+  readonly isStateless?: true;
 }
 
 export type Failback = "on" | "off" | "legacy";
@@ -120,6 +124,10 @@ export interface PolicyInit {
   readonly deadMs?: number;
   /** Whether quorums are configured. Otherwise ping nodes serve as the quorum, if there are any. */
   readonly quorum?: boolean;
+  /** The check of a quorum asks a host outside the cluster, such as a gateway or a witness. Absent: false. */
+  readonly checksOutside?: boolean;
+  /** Stateless groups may be taken over before `deadMs`. Every node must then be heard once in each keepalive. Absent: false. */
+  readonly earlyTakeover?: boolean;
   /** Where groups may run, for a policy that places them. `groups` has the same groups, each once. */
   readonly placement?: PlacementRules;
   /** What this node saved before it restarted, if that could be read. */
@@ -229,7 +237,10 @@ export interface Reconfigured {
 }
 
 /** An operation for an agent. */
-export interface AgentOrder extends Pick<OperationOptions, "monitor" | "transition" | "notification"> {
+export interface AgentOrder extends Pick<
+  OperationOptions,
+  "monitor" | "transition" | "notification" | "probeMs" | "needsProof" | "early" | "endsForwarding"
+> {
   readonly resource: string;
   readonly action: AgentAction;
   readonly timeoutMs: number;
@@ -280,6 +291,8 @@ export type PolicyOutput =
   | { readonly kind: "mailbox.clear" }
   /** Answered by `quorum.reported` with the same id. */
   | { readonly kind: "quorum.ask"; readonly id: number; readonly question: QuorumQuestion }
+  /** Only with `checksOutside`. Answered by `quorum.reported`, in which `granted` means only that the outside host has answered. */
+  | { readonly kind: "quorum.check"; readonly id: number }
   /** With a `receipt`, it is answered by `state.saved`. */
   | { readonly kind: "state.persist"; readonly state: unknown; readonly receipt?: unknown }
   /** Only for the policies of the core. Answered by `witness.answered` with the same id. */
@@ -314,8 +327,8 @@ export interface ResourceView {
 }
 
 /**
- * Why a group runs where it does, or does not run; for programs. `first-start`: no node has run it yet. `node-lost`, `node-restarted`,
- * `node-joining`, `node-leaving`, `node-mode` (standby or maintenance): the state of a node. `failed`: the group or one of its resources has failed.
+ * Why a group runs where it does, or does not run; for programs. `first-start`: no node has run it yet. `node-lost`, `node-late` (an
+ * early takeover), `node-restarted`, `node-joining`, `node-leaving`, `node-mode` (standby or maintenance): the state of a node. `failed`: the group or one of its resources has failed.
  * `operator`, `cleanup`: an operator's request. `failback`: it returns to its home node. `pings`: another node reaches more ping nodes.
  * `partition-healed`, `unheard`: two nodes ran it. `start-order`, `stop-order`, `together`, `apart`: a constraint with another group. `placement`:
  * preferences. `isolation`: this node may not run groups. `fencing`: a node must be fenced first. `elsewhere`: another host uses its address.
@@ -324,6 +337,7 @@ export interface ResourceView {
 export type GroupCause =
   | "first-start"
   | "node-lost"
+  | "node-late"
   | "node-restarted"
   | "node-joining"
   | "node-leaving"

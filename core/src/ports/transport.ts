@@ -156,6 +156,8 @@ export interface KeyReport {
     readonly mode?: SealMode;
     /** Nodes whose keys are revoked on this node, but still trusted on the peer. */
     readonly trusts: readonly string[];
+    /** In the last seconds, frames with its key have come from two daemons. Absent: false. */
+    readonly hasTwin?: boolean;
   }[];
   readonly revoked: readonly { readonly node: string; readonly key: string }[];
 }

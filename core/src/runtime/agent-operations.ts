@@ -52,6 +52,9 @@ export type Review = (result: OperationResult, operation: Performed) => Promise<
 /** Resolves when this node may prepare the resource for a planned move. The old node serves meanwhile. Never rejects. */
 export type BeforeHandover = (resource: string) => Promise<unknown>;
 
+/** Whether another host answers by TCP at this address of a group, within a moment or `withinMs`. Never rejects. */
+export type AnswersOnPorts = (resource: string, withinMs?: number) => Promise<boolean>;
+
 /** @limit Files: Time for which a planned move waits for a copy of changed files. It goes on, and the copy follows. */
 export const HANDOVER_WAIT_MS = 20_000;
 
@@ -72,6 +75,7 @@ export interface OperationsInit {
   readonly processEnded?: (resource: string) => void;
   readonly review?: Review | undefined;
   readonly beforeHandover?: BeforeHandover | undefined;
+  readonly answersOnPorts?: AnswersOnPorts | undefined;
 }
 
 /** A requested operation that has not ended yet. */
@@ -214,7 +218,7 @@ export class Operations {
     const target = this.resources.get(resource);
     if (target === undefined || queue === undefined)
       return Promise.resolve({ ok: false, kind: "error", reason: `no such resource: ${resource}` });
-    const { monitor, transition, notification, standby } = order;
+    const { monitor, transition, notification, standby, probeMs, needsProof, early, endsForwarding } = order;
     const perform = async (signal: AbortSignal, limitTo: (ms: number) => void): Promise<OperationResult> => {
       const { spec, agent } = target;
       if (order.isDefaultTimeout === true && !urgent && agent.timeLimitMs !== undefined) {
@@ -228,6 +232,10 @@ export class Operations {
         ...(standby && { standby }),
         ...(transition && { transition }),
         ...(notification && { notification }),
+        ...(probeMs !== undefined && { probeMs }),
+        ...(needsProof && { needsProof }),
+        ...(early && { early }),
+        ...(endsForwarding && { endsForwarding }),
       };
       if (action === "stop" && this.services.isStillUsed(spec, order)) return { ok: true, state: "stopped" };
       if (order.handover === true) {
@@ -240,7 +248,10 @@ export class Operations {
         }
         return this.handOver(target, order, options, signal);
       }
-      if (action === "stop") this.unwatch(spec.name);
+      if (action === "stop") {
+        this.unwatch(spec.name);
+        this.seenWarm.delete(spec);
+      }
       let result = await performed(target, order, options, signal);
       if (this.init.review !== undefined && !isAddress(target))
         result = await this.init.review(result, {
@@ -249,6 +260,8 @@ export class Operations {
           withinMs: operation.timeoutMs,
           checkNow: () => this.init.processEnded?.(resource),
         });
+      if (result.ok && result.isProven === false)
+        result = { ...result, isProven: (await this.init.answersOnPorts?.(resource, probeMs)) === true };
       if (result.ok && result.state === "running") this.watch(spec.name, result.pid);
       if ((action !== "start" && action !== "adopt") || !result.ok) return result;
       this.services.use(spec, resource, "serves");

@@ -124,6 +124,8 @@ export interface ClusterModel {
   readonly ipfail: boolean;
   /** What a node does when it hears no peer and has no quorum. Absent: `hold`. */
   readonly isolation?: IsolationPolicy;
+  /** False: stateless groups wait for deadtime too. Absent: they may be taken over early. */
+  readonly earlyTakeover?: false;
   /** Where groups may run. Only with the policy `placement`. */
   readonly placement?: PlacementRules;
   readonly operationTimeoutMs: Readonly<Record<ResourceAction, number>>;

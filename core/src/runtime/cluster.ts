@@ -363,6 +363,7 @@ class RunningCluster implements Cluster {
       processes: host.processes,
       review: host.review,
       beforeHandover: host.beforeHandover,
+      answersOnPorts: host.answersOnPorts,
       processEnded: (resource) => this.driver.input({ kind: "process.ended", resource }),
     });
   }
@@ -381,6 +382,7 @@ class RunningCluster implements Cluster {
       fence: (id, node, why, terms) => this.fencingOthers.request(id, node, why, terms),
       watchdog: (effect) => this.watchdog?.perform(effect),
       askQuorum: (id, question) => this.quorums.ask(id, question),
+      checkQuorum: (id) => this.quorums.checkOutside(id),
       callWitness: (witness, call) => this.quorums.witnesses.call(witness, call),
       persist: (state, onSaved) => {
         this.state.save(state, onSaved);

@@ -10,6 +10,7 @@ const HANDLERS: EffectHandlers = {
   cancelAgent: ignore,
   fence: ignore,
   askQuorum: ignore,
+  checkQuorum: ignore,
   callWitness: async () => undefined,
   persist: ignore,
   persistNodes: ignore,

@@ -27,6 +27,7 @@ export interface EffectHandlers {
   /** Absent: no fence ends in the watchdog. */
   watchdog?(effect: WatchdogEffect): void;
   askQuorum(id: number, question: QuorumQuestion): void;
+  checkQuorum(id: number): void;
   /** Never rejects. */
   callWitness(witness: string, call: unknown): Promise<unknown>;
   persist(state: unknown, onSaved: (() => void) | undefined): void;
@@ -182,6 +183,8 @@ export class Driver {
         return this.stop();
       case "quorum.ask":
         return this.handlers.askQuorum(effect.id, effect.question);
+      case "quorum.check":
+        return this.handlers.checkQuorum(effect.id);
       case "state.persist":
         return this.persist(effect.state, effect.receipt);
       case "witness.call":

@@ -45,7 +45,7 @@ import {
 import type { NamedFenceDevice } from "./fencing/fence-devices.js";
 import { watchdogRulesOf } from "./fencing/watchdog-driver.js";
 import { Media, type MediaInit } from "./media.js";
-import { type NamedQuorum, ruleOf, votingOf } from "./quorums.js";
+import { checksOutside, type NamedQuorum, ruleOf, votingOf } from "./quorums.js";
 import { type Identity, readState } from "./saved-state.js";
 import type { Predecessor } from "./succession.js";
 
@@ -217,7 +217,7 @@ function knowingAbilities(composed: Agents): (member: GroupMember) => GroupMembe
   return (member) => {
     const { supports } = composed.get(ResourceAgent, member.agent);
     const { warm = false, handover = false, elsewhere = false, promote = false } = supports;
-    const { silentStatus = false, replication = false } = supports;
+    const { silentStatus = false, replication = false, probe = false } = supports;
     return {
       ...member,
       canWarm: warm,
@@ -225,6 +225,7 @@ function knowingAbilities(composed: Agents): (member: GroupMember) => GroupMembe
       canHandOver: (member.canHandOver ?? handover) && (handover || !supports.announce),
       isAddress: supports.announce,
       tellsElsewhere: elsewhere,
+      canProbe: probe,
       canPromote: promote || replication,
       silentStatus,
     };
@@ -313,6 +314,8 @@ export function composeEngine(parts: EngineParts): Engine {
     ...(watchdog !== undefined && { watchdog }),
     ...(isolation !== undefined && { isolation }),
     quorum: (providers.quorums ?? []).length > 0,
+    checksOutside: parts.quorums?.some(checksOutside) === true,
+    earlyTakeover: model.earlyTakeover !== false && membership.repeatsPublished === true,
     ...(model.placement !== undefined && { placement: model.placement }),
     ...recordInit(parts),
     ...(predecessor !== undefined && { continues: predecessor.policy }),

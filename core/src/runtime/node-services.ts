@@ -32,7 +32,7 @@ import type { NotifierQueue } from "./notifications.js";
 import type { ReportedProblems } from "./reported-problems.js";
 import type { RequestProblem } from "./request-monitors.js";
 import type { Succession } from "./succession.js";
-import type { BeforeHandover, Review } from "./agent-operations.js";
+import type { AnswersOnPorts, BeforeHandover, Review } from "./agent-operations.js";
 
 /** The services of a host. */
 export interface ClusterHost {
@@ -63,6 +63,7 @@ export interface ClusterHost {
   /** For a host that knows more of a service than its agent does. */
   readonly review?: Review;
   readonly beforeHandover?: BeforeHandover;
+  readonly answersOnPorts?: AnswersOnPorts;
 }
 
 /** Measures the machine on which this node runs. Must not throw or wait. */

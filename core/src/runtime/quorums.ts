@@ -55,6 +55,10 @@ export function votingOf(quorums: readonly NamedQuorum[]): Voting | undefined {
   return quorums.find(({ quorum }) => quorum.voting !== undefined)?.quorum.voting;
 }
 
+export function checksOutside({ quorum }: NamedQuorum): boolean {
+  return quorum.check !== undefined && quorum.isLocal !== true;
+}
+
 export function ruleOf(voting: Voting): VotingRule {
   return { ...voting, witnesses: (voting.witnesses ?? []).map(({ name }) => name) };
 }
@@ -77,6 +81,17 @@ export class Quorums {
   /** Asks all quorums. Answered by `report` with the same id, exactly once. */
   ask(id: number, question: QuorumQuestion): void {
     const answers = this.init.quorums.map((quorum) => this.askOne(quorum, question));
+    void Promise.all(answers).then((all) => this.init.report(id, all));
+  }
+
+  /** Carries out `quorum.check`. A quorum that is being asked is left out, because a check would abort the question. */
+  checkOutside(id: number): void {
+    const idle = this.init.quorums.filter(({ name }) => this.lines.get(name)?.busy === undefined);
+    const answers = idle.filter(checksOutside).map(async (quorum): Promise<NamedQuorumAnswer> => {
+      const { name } = quorum;
+      const { answers: isReached = false, reason = "" } = (await this.checkOne(quorum)) ?? {};
+      return { name, answer: isReached ? { kind: "granted" } : { kind: "unreachable", reason } };
+    });
     void Promise.all(answers).then((all) => this.init.report(id, all));
   }
 
@@ -120,13 +135,15 @@ export class Quorums {
     await Promise.all(reads);
   }
 
-  private async checkOne({ name, quorum }: NamedQuorum): Promise<void> {
-    if (quorum.check === undefined || this.lines.get(name)?.busy !== undefined) return;
+  /** Undefined: no check was made. */
+  private async checkOne({ name, quorum }: NamedQuorum): Promise<QuorumCheck | undefined> {
+    if (quorum.check === undefined || this.lines.get(name)?.busy !== undefined) return undefined;
     const deadlineMs = Math.min(QUORUM_LIMITS.checkMs, this.init.deadMs);
     const called = await this.call(name, deadlineMs, async (signal) => quorum.check?.(signal));
-    if ("abandoned" in called) return;
+    if ("abandoned" in called) return undefined;
     // What a check says when it is aborted at the deadline names the service that is silent.
     this.learn(name, "reason" in called ? (called.late ?? called.reason) : called.answer);
+    return this.known.get(name);
   }
 
   private learn(name: string, reason: string | undefined): void {

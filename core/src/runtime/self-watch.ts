@@ -111,7 +111,8 @@ export class SelfWatch {
     if (clock.nowMs() >= this.wayOutAtMs + WAY_OUT_EVERY_MS) this.findWayOutAgain();
     this.cancelTimer?.();
     this.dueAtMs = clock.nowMs() + everyMs;
-    this.cancelTimer = clock.wakeAt(this.dueAtMs, () => this.lookAgain());
+    // The engine's next heartbeat comes before that, and saves this timer.
+    this.cancelTimer = clock.wakeAt(this.dueAtMs + everyMs * (1 - EARLY_SHARE), () => this.lookAgain());
   }
 
   private look(): void {

@@ -7,8 +7,8 @@
 //             of them is enough, and of a promotable group a promoted one
 //   unserved  no node serves it. Maintenance does not end this state           a node serves it, or it is disabled
 //
-// A node that is lost has served only until it was heard last, so a loss moves the beginning of `unserved` back. A daemon that was new, cut off or
-// paused knows of a gap only if it then sees the group start.
+// A node that is lost has served only until it was heard last, so a loss or an early takeover moves the beginning of `unserved` back. A daemon that was
+// new, cut off or paused knows of a gap only if it then sees the group start.
 import { FAULTS, type FieldsOf, isResourceFailure, newEvent, typed } from "../events/index.js";
 import type { EngineEvent, PolicyView } from "../ports/index.js";
 import { GroupWatch } from "./group-watch.js";
@@ -23,6 +23,8 @@ export const HISTORY_LIMITS = {
   jobs: 200,
 } as const;
 const MAX_FAULT_LENGTH = 100;
+/** A silence that began longer before an early takeover was another one. */
+const UNANSWERING_MS = 10_000;
 
 /** Durations are measured with the monotonic clock, and tracks are kept in wall time. */
 interface Now {
@@ -66,6 +68,8 @@ export class SpanRecorder {
   private watch: Watch[] = [];
   /** By node that is dead: when it was heard last. Undefined: it has stopped in order. */
   private readonly dead = new Map<string, number | undefined>();
+  /** By node whose addresses have fallen silent: when it was heard last. */
+  private readonly unanswering = new Map<string, number>();
   private maintained: readonly string[] = [];
   /** Why the daemon became active. Undefined: it is not active yet, or no longer, and writes no tracks. */
   private activeSince: string | undefined;
@@ -120,10 +124,14 @@ export class SpanRecorder {
       if (group !== undefined) group.failure = { text, atMs: now.nowMs };
     } else if (event.name === "group.seen") {
       const group = this.groupNamed(copyOf);
+      if (event.fields.cause === "node-late" && group.copies.get(key)?.cause !== "node-late")
+        this.beginEarlyGap(group, key, event.fields, now);
       group.copies.set(key, event.fields);
       group.isPromotable ||= event.fields.promotable === true || event.fields.role !== undefined;
       return this.update(group, now);
     } else if (event.name === "node.changed") return this.nodeChanged(event.fields, now);
+    else if (event.name === "node.unanswering")
+      this.unanswering.set(event.fields.node ?? "", now.wallMs - (event.fields.silentMs ?? 0));
     else if (event.name === "maintenance.seen") {
       this.maintained = event.fields.groups ?? [];
       return this.updateAll(now);
@@ -184,6 +192,15 @@ export class SpanRecorder {
     return served;
   }
 
+  /** The gap is over so soon that a node may first see the group when it has started. */
+  private beginEarlyGap(group: Group, key: string, { about: [former = ""] = [] }: Sighting, now: Now): void {
+    const heardMs = this.unanswering.get(former) ?? -Infinity;
+    if (now.wallMs - heardMs > UNANSWERING_MS) return;
+    group.copies.set(key, { state: "starting" });
+    this.update(group, now);
+    this.endService(group, former, heardMs, `${former} had stopped answering`, now);
+  }
+
   /** The groups have run all the time if this daemon has adopted them. */
   private endPause(): void {
     if (this.activeSince === "continued") this.watch = this.watch.filter((one) => one !== this.pause);
@@ -191,24 +208,31 @@ export class SpanRecorder {
   }
 
   /** Takes a lost node out of all that was recorded since it was heard last. */
-  private withdraw(lost: string, silentMs: number, { nowMs, wallMs }: Now): void {
-    const heardMs = wallMs - silentMs;
+  private withdraw(lost: string, silentMs: number, now: Now): void {
     // A node gives up serving before it declares its peers dead, and only then knows since when it was alone.
     const [before, last] = this.watch.slice(-2);
     if (before?.view === "whole" && last?.view === "cut-off") last.atMs = this.aloneSinceMs(before);
-    const fault = `${lost} was lost`;
-    for (const group of this.groups.values()) {
-      const later = since(group.track, heardMs);
-      const [first] = later;
-      if (first === undefined || !later.some(({ nodes }) => nodes.includes(lost))) continue;
-      const entry = { atMs: Math.max(heardMs, first.atMs), nodes: first.nodes, fault };
-      this.write(group.track, entry);
-      for (const one of [entry, ...later.slice(1)]) one.nodes = one.nodes.filter((node) => node !== lost);
-      if (!group.isInGap() || group.present === undefined) continue;
-      group.idleSinceMs = Math.min(group.idleSinceMs ?? nowMs, nowMs - (wallMs - entry.atMs));
-      group.present.fault = fault;
-    }
+    for (const group of this.groups.values())
+      this.endService(group, lost, now.wallMs - silentMs, `${lost} was lost`, now);
     this.revision += 1;
+  }
+
+  private endService(
+    group: Group,
+    lost: string,
+    heardMs: number,
+    fault: string,
+    { nowMs, wallMs }: Now,
+  ): void {
+    const later = since(group.track, heardMs);
+    const [first] = later;
+    if (first === undefined || !later.some(({ nodes }) => nodes.includes(lost))) return;
+    const entry = { atMs: Math.max(heardMs, first.atMs), nodes: first.nodes, fault };
+    this.write(group.track, entry);
+    for (const one of [entry, ...later.slice(1)]) one.nodes = one.nodes.filter((node) => node !== lost);
+    if (!group.isInGap() || group.present === undefined) return;
+    group.idleSinceMs = Math.min(group.idleSinceMs ?? nowMs, nowMs - (wallMs - entry.atMs));
+    group.present.fault = fault;
   }
 
   private isWatching(): boolean {

@@ -79,7 +79,11 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
   const watcher = new JournalWatcher(options.machine, options.journal, clock, model.self);
   const found = new FoundCopies();
   if (isFirst && new NewcomerFile(machine.files, stateDirectory).awaitsPeers()) found.expect(model);
-  const hooks: Hooks = { reviews: new Set([found.review]), beforeHandovers: new Set() };
+  const hooks: Hooks = {
+    reviews: new Set([found.review]),
+    beforeHandovers: new Set(),
+    portProbes: new Set(),
+  };
   try {
     const cluster = await startCluster(
       named,
@@ -123,7 +127,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
   }
 }
 
-type Hooks = Pick<ClusterHandle, "reviews" | "beforeHandovers">;
+type Hooks = Pick<ClusterHandle, "reviews" | "beforeHandovers" | "portProbes">;
 
 const AWAITS_PEERS =
   "this node is joining, or was removed from its cluster, so it serves nothing until it has heard all its peers; to let it start without them, delete";
@@ -170,6 +174,8 @@ async function startCluster(
     requestProblem: options.machine.sockets.requestProblem,
     review: inTurn(options.reviews, options.log),
     beforeHandover: (resource) => Promise.all([...options.beforeHandovers].map((step) => step(resource))),
+    answersOnPorts: async (resource, withinMs) =>
+      (await Promise.all([...options.portProbes].map((probe) => probe(resource, withinMs)))).includes(true),
     onLateMedium: (plugin, problem) =>
       problem === undefined ? options.guard?.recovered(plugin) : options.guard?.report(plugin, problem),
     selfReset: { stopFeeding: (reason) => companions.watchdog.stopFeeding(reason) },

@@ -46,6 +46,7 @@ beforeEach(() => {
     fencing: stub<ClusterHandle["fencing"]>({ nodes: () => [] }),
     problemSources: new Set(),
     beforeHandovers: new Set(),
+    portProbes: new Set(),
     reviews: new Set(),
     beforeMoves: new Set(),
     spans: stub<ClusterHandle["spans"]>({ restore: () => undefined, end: () => undefined }),

@@ -34,7 +34,7 @@ describe("the address agent", () => {
 
   it("is provided by the plugin", () => {
     expect(agentIpaddr).toMatchObject({ kind: "systole.plugin", name: "agent-ipaddr" });
-    expect(agent.supports).toEqual({ announce: true, elsewhere: false, handover: false });
+    expect(agent.supports).toEqual({ announce: true, elsewhere: false, probe: false, handover: false });
   });
 
   describe("start", () => {

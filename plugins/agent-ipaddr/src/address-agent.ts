@@ -32,8 +32,8 @@ import {
 } from "./address-placement.js";
 import { type WantedAddress, wantedAddress } from "./address-text.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
-import { askSegment } from "./ask-segment.js";
 import type { PlannedMoves } from "./planned-move.js";
+import { Probes } from "./probes.js";
 import type { Tickles } from "./tickles.js";
 
 /** The agent `ipaddr`. */
@@ -48,6 +48,7 @@ export class AddressAgent implements ResourceAgent {
   readonly #keeper: AddressKeeper;
   readonly #log: Logger;
   readonly #moves: PlannedMoves | undefined;
+  readonly #probes: Probes | undefined;
   /** The scoped addresses for which `start` was called, and whether it added them or found them already present. */
   readonly #started = new Map<string, "added" | "present">();
 
@@ -63,12 +64,16 @@ export class AddressAgent implements ResourceAgent {
     moves?: PlannedMoves,
     tickles?: Tickles,
   ) {
-    this.supports = { announce: true, elsewhere: clock !== undefined, handover: moves !== undefined };
+    const probes = clock && new Probes({ network, clock });
+    const asks = probes !== undefined;
+    this.supports = { announce: true, elsewhere: asks, probe: asks, handover: moves !== undefined };
+    this.#probes = probes;
     this.#moves = moves;
     this.#network = network;
     this.#keeper = keeper;
     this.#log = log;
-    if (clock !== undefined) this.elsewhere = (resource, signal) => this.#elsewhere(resource, clock, signal);
+    if (asks)
+      this.elsewhere = (resource, signal, options) => this.#elsewhere(resource, probes, signal, options);
     if (tickles !== undefined) {
       const idOf = (resource: ResourceSpec): string => {
         const wanted = wantedAddress(resource);
@@ -82,7 +87,11 @@ export class AddressAgent implements ResourceAgent {
     this.remarks = (resource) => this.#remarks(resource);
   }
 
-  async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+  async start(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    { early = false }: OperationOptions = {},
+  ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
@@ -106,6 +115,8 @@ export class AddressAgent implements ResourceAgent {
       if (!link.up) return failed("not-here", `interface ${link.name} is down on this node`);
       if (signal.aborted)
         return failed("timeout", `adding ${spec.address} was cancelled, because the time limit was reached`);
+      const ownerMac = early ? this.#probes?.ownerOf(spec) : undefined;
+      if (ownerMac !== undefined) await this.#moves?.takeOverFrom(spec, ownerMac);
       const change = await this.#keeper.hold(spec, this.#moves?.hasRules(scopedAddress(spec)));
       await this.#moves?.answer(spec);
       if (this.#started.get(scopedAddress(spec)) !== "added") this.#started.set(scopedAddress(spec), change);
@@ -238,7 +249,11 @@ export class AddressAgent implements ResourceAgent {
     });
   }
 
-  async announce(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+  async announce(
+    resource: ResourceSpec,
+    signal: AbortSignal,
+    { endsForwarding = false }: OperationOptions = {},
+  ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
@@ -255,6 +270,7 @@ export class AddressAgent implements ResourceAgent {
           "timeout",
           `announcing ${held.address} was cancelled, because the time limit was reached`,
         );
+      if (endsForwarding) await this.#moves?.endForwarding(specOf(held));
       const link = host.interfaces.find((one) => one.name === held.interface);
       if (link?.loopback !== true) await this.#network.addresses.announce(held);
       return succeeded("running");
@@ -294,23 +310,31 @@ export class AddressAgent implements ResourceAgent {
   }
 
   /** Asks other hosts whether one of them has the address. Answers "not-here" on a node that could not hold the address itself. */
-  async #elsewhere(resource: ResourceSpec, clock: Clock, signal: AbortSignal): Promise<OperationResult> {
+  async #elsewhere(
+    resource: ResourceSpec,
+    probes: Probes,
+    signal: AbortSignal,
+    options: OperationOptions = {},
+  ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
     return await answering(async () => {
-      const placement = await this.#place(wanted.value, await lookAtHost(this.#network));
+      const host = await lookAtHost(this.#network);
+      const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
+      const placement =
+        here[0] === undefined ? await this.#place(wanted.value, host) : placeOf(here[0], host);
       if (!placement.ok) return failed("not-here", placement.reason);
       const { spec, link } = placement;
       if (!link.up || link.loopback) return succeeded("stopped");
-      const mac = await askSegment({ network: this.#network, clock }, spec, signal);
+      // This host would answer its own echo request.
+      const isHere = isOnLoopback || here.length + moved.length > 0;
+      const result = await probes.ask(spec, isHere ? { ...options, needsProof: false } : options, signal);
       if (signal.aborted)
         return failed(
           "timeout",
           `asking other hosts for ${spec.address} was cancelled, because the time limit was reached`,
         );
-      if (mac === undefined) return succeeded("stopped");
-      const reason = `the host with hardware address ${mac} on ${spec.interface} has ${spec.address}`;
-      return { ok: true, state: "running", reason };
+      return result;
     });
   }
 

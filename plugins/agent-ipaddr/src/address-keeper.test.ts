@@ -63,7 +63,7 @@ describe("a held address", () => {
     expect(await held()).toMatchObject({ lifetimeMs: LEASE_MS });
   });
 
-  it("is restored and announced at the next sign of life if only the lease was missed", async () => {
+  it("is restored at the next sign of life if only the lease was missed, and announced when no early takeover has shown", async () => {
     await host.clock.advanceAsync(LEASE_MS + 500);
     host.network.steal(ADDRESS);
     await settled();
@@ -72,6 +72,8 @@ describe("a held address", () => {
     await settled();
     expect(await held()).toMatchObject({ lifetimeMs: LEASE_MS });
     expect(events("address.lapsed")).toBe(1);
+    expect(host.network.announced).toHaveLength(1);
+    await beat(ADDRESS_LIMITS.answerClaimAfterMs / KEEPALIVE_MS);
     expect(host.network.announced).toHaveLength(2);
   });
 

@@ -322,11 +322,10 @@ export class AddressKeeper implements Startable {
         ...whereOf(kept),
         renewedAfterMs: Math.round(Math.max(silentMs, lateMs)),
       });
-    } else if (!this.#mayRestore(kept, nowMs)) {
-      await network.addresses.remove(kept.spec);
-      return;
-    }
-    if (!kept.isYielding) await network.addresses.announce(kept.spec);
+      // Another node may have taken the address over early. This node learns that during the pause.
+      if (this.#isKept(kept)) kept.contested.announceLater();
+    } else if (!this.#mayRestore(kept, nowMs)) await network.addresses.remove(kept.spec);
+    else if (!kept.isYielding) await network.addresses.announce(kept.spec);
   }
 
   #heard(event: LinkEvent): void {

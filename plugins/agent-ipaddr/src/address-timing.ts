@@ -87,6 +87,8 @@ export const ADDRESS_LIMITS = {
   /** An address counts as free if this many questions, `questionMs` apart, get no answer. */
   questions: 3,
   questionMs: 200,
+  /** A node that could not forward connections tries its rules again after this time. */
+  trialAgainMs: 600_000,
   /**
    * The pause between another host's claim and the next announcement of the address, if this node still holds it. Nodes that meet again after a
    * partition agree on an owner within this time, and the node that gives up the address must not be the last one to announce it.

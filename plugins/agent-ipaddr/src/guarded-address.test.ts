@@ -142,11 +142,13 @@ describe("a guarded address", () => {
     expect([...guard.held]).toEqual([]);
   });
 
-  it("is restored and announced at the next sign of life if this node was silent for less than deadtime", async () => {
+  it("is restored at the next sign of life, and announced a second later, if this node was silent for less than deadtime", async () => {
     clock.advance(GUARD_MS);
     network.held = [];
     await beat(100);
     expect(isHeld()).toBe(true);
+    expect(network.calls).toEqual([`add ${ADDRESS} eth0`]);
+    await beat(KEEPALIVE_MS, 1000 / KEEPALIVE_MS);
     expect(network.calls).toEqual([`add ${ADDRESS} eth0`, `announce ${ADDRESS} eth0`]);
     expect(log.of("address.lapsed")[0]?.fields).toMatchObject({ renewedAfterMs: 800 });
     expect(log.of("address.put-back")).toEqual([]);

@@ -5,6 +5,7 @@
 // | state    | the node                                        | left by                | for      |
 // |----------|-------------------------------------------------|------------------------|----------|
 // | absent   | does not have the address                       | `prepare`              | prepared |
+// |          |                                                 | `takeOverFrom`         | serving  |
 // | prepared | is silent, and knows the owner                  | `answer`               | serving  |
 // |          |                                                 | `removed`              | absent   |
 // | serving  | answers for the address                         | `release`              | released |
@@ -13,7 +14,7 @@
 // |          |                                                 | `answer`: no next node | serving  |
 // |          |                                                 | `prepare`: a move back | prepared |
 //
-// From `prepared` to `serving` the node begins to forward packets of older connections to the former owner. That has its own time limit and goes on
+// On its way to `serving` the node begins to forward packets of older connections to the former owner. That has its own time limit and goes on
 // in every state, because the address may move to a third node while the first one still drains.
 //
 // Invariants:
@@ -148,6 +149,17 @@ export class PlannedMoves {
       move.state = "serving";
       move.ownerMac = undefined;
     });
+  }
+
+  /** An early takeover: the owner has not released the address, and may be alive. Called before the address is added. Throws the network's errors. */
+  async takeOverFrom(spec: AddressSpec, ownerMac: string): Promise<void> {
+    await this.#inTurn(spec, async (move) => void (move.ownerMac = ownerMac));
+    await this.answer(spec);
+  }
+
+  /** The former owner is dead. From now on this node resets the connections that it does not know. */
+  endForwarding(spec: AddressSpec): Promise<void> {
+    return this.#inTurn(spec, (move) => this.#endForwarding(move));
   }
 
   /**

@@ -3,7 +3,14 @@
 import { randomBytes } from "node:crypto";
 import { type Clock, type OpenedMessage, type SealMode, sameBytes } from "@systole/sdk";
 import { CHALLENGE_BYTES, type Notice } from "./frame-cipher.js";
-import { ANSWER_MS, HEARD_MS, MAX_CANDIDATES, MAX_HELD, REPLAY_WINDOW } from "./sealed-limits.js";
+import {
+  ANSWER_MS,
+  HEARD_MS,
+  MAX_CANDIDATES,
+  MAX_HELD,
+  REPLAY_WINDOW,
+  TWIN_CHANGES,
+} from "./sealed-limits.js";
 
 /** The decrypted contents of an authentic frame. */
 export interface HeardFrame {
@@ -171,6 +178,20 @@ export class PeerRecord {
   sealedAtMs = NEVER;
   /** When the peer's last greeting arrived. A greeting shows that the peer can answer sealed frames, however it sends its messages. */
   greetedAtMs = NEVER;
+  /** The run of the last frame, and when a frame came from another run than the one before. */
+  #epoch: Uint8Array = new Uint8Array();
+  #changesMs: readonly number[] = [];
+
+  /** Called for each authentic frame that is new. */
+  noteRun(epoch: Uint8Array, nowMs: number): void {
+    if (sameBytes(epoch, this.#epoch)) return;
+    this.#epoch = Uint8Array.from(epoch);
+    this.#changesMs = [nowMs, ...this.#changesMs].slice(0, TWIN_CHANGES);
+  }
+
+  hasTwin(nowMs: number): boolean {
+    return (this.#changesMs[TWIN_CHANGES - 1] ?? NEVER) > nowMs - HEARD_MS;
+  }
 
   speaks(nowMs: number): "sealed" | "signed" | "nothing" {
     if (Math.max(this.signedAtMs, this.sealedAtMs) < nowMs - HEARD_MS) return "nothing";

@@ -23,6 +23,21 @@ describe("two nodes with each other's keys", () => {
     expect([...cluster.refused.values()].flat()).toEqual([]);
   });
 
+  it("report a second machine with a node's key while it sends, but not a restart", async () => {
+    const hasTwin = () => cluster.node("cluster1").keys().peers[0]?.hasTwin;
+    const original = cluster.node("master");
+    await cluster.start("master");
+    cluster.meet();
+    expect(hasTwin()).toBeUndefined();
+    for (let beat = 0; beat < 5; beat += 1) {
+      cluster.give("cluster1", original.seal(Buffer.from("alive"), "peers"));
+      cluster.say("master", "alive");
+    }
+    expect(hasTwin()).toBe(true);
+    await cluster.settle(10_000);
+    expect(hasTwin()).toBeUndefined();
+  });
+
   it("send encrypted frames, each marked as sealed", () => {
     cluster.say("master", "the password is swordfish");
     for (const { bytes } of cluster.captured) {

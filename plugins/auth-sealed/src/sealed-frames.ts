@@ -251,11 +251,13 @@ export class SealedFrames implements Sealer, Startable {
       notice: read.notice,
       message: isGreeting ? undefined : { node, link, bytes: read.message },
     });
+    const heardAtMs = this.#clock.nowMs();
+    if (judgement.kind !== "refused" || judgement.reason !== "replayed")
+      record.noteRun(frame.epoch, heardAtMs);
     if (judgement.kind === "refused") return refused(judgement.reason);
     // An unproven peer must receive this node's challenge. A peer that has just been proven to be alive may be waiting for an answer.
     if (judgement.kind === "unproven" || judgement.adopted || read.notice.wantsAnswer) this.#greeter.want();
     if (judgement.kind === "unproven") return { ok: true, messages: [] };
-    const heardAtMs = this.#clock.nowMs();
     if (isGreeting) record.greetedAtMs = heardAtMs;
     else record.sealedAtMs = heardAtMs;
     if (judgement.notice !== undefined) this.#heardNotice(node, sender, record, judgement.notice, frame);
@@ -407,6 +409,7 @@ function keyReport(
         sends: record?.speaks(nowMs) ?? "nothing",
         ...(record?.mode !== undefined && { mode: record.mode }),
         trusts: record?.trusts ?? [],
+        ...(record?.hasTwin(nowMs) === true && { hasTwin: true }),
       };
     }),
     revoked: ring.revoked.map(({ node, key }) => ({ node, key: key.id })),

@@ -19,6 +19,8 @@ export const GREETING_BURST = 8;
 export const GREETING_PAUSE_MS = 50;
 /** How long a received frame counts as evidence of how its sender sends, signed or sealed. */
 export const HEARD_MS = 10_000;
+/** Frames of a peer that change between two runs so often within `HEARD_MS` come from two machines. A restart makes one change, or a few. */
+export const TWIN_CHANGES = 8;
 /** The time between the first use of a new key and the removal of the old one. Frames sealed with the old key must have arrived by then. */
 export const RETIRE_AFTER_MS = 10_000;
 /** How long a change of mode waits for answers of the peers. */

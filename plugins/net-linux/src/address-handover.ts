@@ -30,9 +30,9 @@ import { type Connection, SocketTable } from "./tcp-connections.js";
 import { withTranslations } from "./translated-connections.js";
 import type { Translation } from "./conntrack.js";
 
-/** How often the segment is asked for the owner of an address, and how long it has to answer each time. */
+/** How often the segment is asked for the owner of an address, and how long all questions take by default. */
 const QUESTIONS = 4;
-const ANSWER_WITHIN_MS = 300;
+const ASKING_MS = 1200;
 /** A hardware address that no host has, for a trial of the rules. */
 const NOBODY = "02:00:00:00:00:00";
 /** The result of a trial holds this long for all addresses of the same interface and family. */
@@ -100,11 +100,11 @@ export class LinuxHandover implements AddressHandover {
     }
   }
 
-  async ownerOf(place: Place): Promise<string | undefined> {
+  async ownerOf(place: Place, withinMs = ASKING_MS): Promise<string | undefined> {
     const sender = checkPlace({ ...place, address: await this.#otherAddress(place) }).ip;
     // A question or its answer can be lost, and a busy owner answers late.
     for (let question = 0; question < QUESTIONS; question += 1) {
-      const mac = await this.#kernel().askOwner(checkPlace(place), sender, ANSWER_WITHIN_MS);
+      const mac = await this.#kernel().askOwner(checkPlace(place), sender, withinMs / QUESTIONS);
       if (mac !== undefined) return mac;
     }
     return undefined;

@@ -96,7 +96,8 @@ export class PacketSockets {
         resolve(mac);
       };
       const end = this.watch(address, ({ mac }) => settle(mac), sender);
-      const timer = setTimeout(settle, withinMs);
+      // In a process that has waited for the processor, timers run before the answer is read.
+      const timer = setTimeout(() => setImmediate(settle), withinMs);
     });
   }
 

@@ -12,6 +12,7 @@ export interface MajorityInit {
 
 export class Majority implements Quorum {
   readonly voting: Voting;
+  readonly isLocal: boolean;
   readonly #init: MajorityInit;
   /** The device has granted this side, and must be asked again when all nodes are back, so that it can end the grant. */
   #hasGrant = false;
@@ -19,6 +20,7 @@ export class Majority implements Quorum {
   constructor(init: MajorityInit = {}) {
     this.#init = init;
     const { weights = {}, tieBreaker = [], device } = init;
+    this.isLocal = !asksOthers(device);
     this.voting = {
       ...(Object.keys(weights).length > 0 && { weights }),
       ...(tieBreaker.length > 0 && { tieBreaker }),
@@ -48,6 +50,10 @@ export class Majority implements Quorum {
   }
 }
 
+function asksOthers(quorum: Quorum | undefined): boolean {
+  return quorum?.check !== undefined && quorum.isLocal !== true;
+}
+
 /** The witnesses of a quorum that the majority consults. One that is the only voter stays that. */
 function witnessesOf(quorum: Quorum | undefined, role: "tie" | "pair"): Voting | undefined {
   const { witnesses = [], witnessRole } = quorum?.voting ?? {};
@@ -58,12 +64,14 @@ function witnessesOf(quorum: Quorum | undefined, role: "tie" | "pair"): Voting |
 /** Two nodes have no majority that survives the loss of either, so another quorum decides for them. */
 export class ByNumberOfNodes implements Quorum {
   readonly voting: Voting;
+  readonly isLocal: boolean;
 
   constructor(
     private readonly ofTwo: Quorum,
     private readonly ofOthers: Quorum,
     private readonly cluster: Pick<ClusterAccess, "view">,
   ) {
+    this.isLocal = !asksOthers(ofTwo);
     const { voting = {} } = ofOthers;
     const ofPair = witnessesOf(ofTwo, "pair") ?? { splitsInTwo: true };
     // Witnesses that break every tie also break that of two nodes.

@@ -100,6 +100,10 @@ export class RememberingMajority implements Quorum, Startable {
     return answer;
   }
 
+  get isLocal(): boolean {
+    return this.#majority.isLocal;
+  }
+
   check(signal: AbortSignal): Promise<string | undefined> {
     return this.#majority.check(signal);
   }

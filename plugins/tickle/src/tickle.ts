@@ -12,6 +12,7 @@ const LONGEST_PAUSE_MS = 10_000;
 const PAUSE_PER_CONNECTION_MS = 1;
 /** Looks take at most this share of a core. The kernel's tables can be long although the resources have few connections. */
 const LARGEST_SHARE = 0.05;
+const FORWARDING_ENDS_MS = 200;
 /** A copy that its node has not confirmed for this long is dropped. A takeover may wait for a person who fences. */
 const COPY_KEPT_MS = 3_600_000;
 
@@ -62,6 +63,7 @@ export class TickleTask {
         const { name, fields } = typed(entry);
         if (name === "resource.started" && fields.resource !== undefined)
           for (const node of this.copies.keys()) void this.tickle(node, fields.resource);
+        if (name === "group.claimed" && fields.cause === "node-lost") void this.afterEarlyTakeover();
       }),
       context.access.watch((happening) => {
         if (happening.kind === "node.changed") this.nodeChanged(happening.node, happening.to === "dead");
@@ -101,6 +103,13 @@ export class TickleTask {
     // A node that returns may still have its connections.
     else if (this.deadNodes.delete(node))
       for (const [tickling, of] of this.underWay) if (of === node) tickling.abort();
+  }
+
+  /** A resource that was taken over early has started long ago, and stops forwarding now. */
+  private async afterEarlyTakeover(): Promise<void> {
+    await pause(this.context.machine.clock, FORWARDING_ENDS_MS, this.stopping.signal);
+    if (this.stopping.signal.aborted) return;
+    for (const node of this.deadNodes) for (const name of this.resources.keys()) void this.tickle(node, name);
   }
 
   private async run(): Promise<void> {

@@ -1,7 +1,7 @@
 // Checks that two nodes do not serve the same resource. With fencing this must hold at every moment. With a witness or a majority, an owner that was
 // cut off or stood still has as long as it needs to stop. Without fencing and quorum it must hold once the network has been whole for a while, and so
-// it is for resources that a heartbeat has started although another node owns them.
-import type { EngineInput } from "@systole/core/engine";
+// it is for resources that a heartbeat has started although another node owns them. After an early takeover the former owner has `deadtime` more.
+import type { EngineEffect, EngineInput } from "@systole/core/engine";
 import type { GroupSpec, AgentAction } from "@systole/core/ports";
 import { hasCopies } from "./claimed-groups.js";
 import type { SimulatedCluster } from "../cluster.js";
@@ -19,6 +19,8 @@ export class OwnerCheck implements Observer {
   private readonly startedWrongly = new Set<string>();
   /** Resources started by a node that could not know of another owner, see `ReplayVictims`. */
   private readonly startedUnaware = new Set<string>();
+  /** When each address was last taken over early. */
+  private readonly takenEarlyAtMs = new Map<string, number>();
   private readonly watched: readonly string[];
 
   constructor(
@@ -41,6 +43,12 @@ export class OwnerCheck implements Observer {
     if (node.plan.isHeartbeat === true) this.startedWrongly.clear();
   }
 
+  stepped(_: SimNode, __: EngineInput, effects: readonly EngineEffect[]): void {
+    for (const effect of effects)
+      if (effect.kind === "agent.run" && effect.early === true)
+        this.takenEarlyAtMs.set(effect.resource, this.cluster.nowMs);
+  }
+
   done(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {
     const isMove = ok && (action === "start" || action === "stop");
     if (isMove && node.plan.isHeartbeat === true) this.noteWrongStart(node, resource, action === "start");
@@ -59,7 +67,8 @@ export class OwnerCheck implements Observer {
       const sinceMs = this.twoOwnersSinceMs.get(resource) ?? nowMs;
       this.twoOwnersSinceMs.set(resource, sinceMs);
       const isExcused = this.startedWrongly.has(resource) || this.startedUnaware.has(resource);
-      if (nowMs - sinceMs > this.overlap.allowedMs(nowMs, owners, isExcused))
+      const earlyUntilMs = (this.takenEarlyAtMs.get(resource) ?? -Infinity) + this.cluster.plan.deadMs;
+      if (nowMs - Math.max(sinceMs, earlyUntilMs) > this.overlap.allowedMs(nowMs, owners, isExcused))
         this.complaints.add(
           "owners",
           nowMs,

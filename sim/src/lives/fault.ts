@@ -267,6 +267,10 @@ export type RareFault =
   | { readonly kind: "fitness"; readonly node: string; readonly resource: string; readonly score: number }
   /** `squat`: a host outside the cluster uses an address of it. `go`: the host no longer uses it. */
   | { readonly kind: "squat" | "go"; readonly resource: string }
+  /** `proxy`: a switch answers ARP for the address, also for a dead machine. `unproxy` ends this. */
+  | { readonly kind: "proxy" | "unproxy"; readonly resource: string }
+  /** See `SimulatedCluster.probeLoss`. */
+  | { readonly kind: "lose-probes"; readonly share: number }
   /** A node hears a host that does not belong to the cluster. */
   | { readonly kind: "neighbour"; readonly node: string; readonly who: Neighbour };
 
@@ -287,6 +291,9 @@ const RARE_KINDS = [
   "fitness",
   "squat",
   "go",
+  "proxy",
+  "unproxy",
+  "lose-probes",
   "neighbour",
 ] as const satisfies readonly RareFault["kind"][];
 
@@ -304,9 +311,14 @@ function applyRareFault(cluster: SimulatedCluster, fault: RareFault): boolean {
     cluster.promotionScores.set(`${fault.node} ${fault.resource}`, fault.score);
     return true;
   }
+  if (fault.kind === "lose-probes") {
+    cluster.probeLoss = fault.share;
+    return true;
+  }
   if ("resource" in fault) {
-    if (fault.kind === "go") return cluster.squatted.delete(fault.resource);
-    cluster.squatted.add(fault.resource);
+    const addresses = fault.kind === "squat" || fault.kind === "go" ? cluster.squatted : cluster.proxied;
+    if (fault.kind === "go" || fault.kind === "unproxy") return addresses.delete(fault.resource);
+    addresses.add(fault.resource);
     return true;
   }
   const node = cluster.nodes.get(fault.node);

@@ -13,7 +13,7 @@ import {
   type Surroundings,
   watchdogMsOf,
 } from "./scene.js";
-import { randomSchedule, withRecordChanges } from "./schedule.js";
+import { randomSchedule, withFalseAlarms, withRecordChanges } from "./schedule.js";
 import type { Weather } from "../network.js";
 import { DISK, WATCHDOG_BEHAVIOURS } from "../watchdog.js";
 import type { Fault, Misfortune } from "./fault.js";
@@ -26,6 +26,10 @@ const WHOLE_PEACE_EVERY = 10;
 /** One in so many clusters of `init` has the preset `fast`, whose deadtime is shorter than some fixed pauses of the engine. */
 const FAST_EVERY = 7;
 const FAST_TIMES = { keepaliveMs: 20, deadMs: 100 } as const;
+/** One in so many pairs of `init` has no gateway that answers. */
+const NO_GATEWAY_EVERY = 3;
+/** One in so many clusters of `init` has faults that mislead the probes. */
+const FALSE_ALARMS_EVERY = 2;
 
 /** One of so many lives of two nodes is a mixed pair. */
 const MIXED_EVERY = 8;
@@ -42,6 +46,7 @@ const SPECIAL_SEED = 0x5bec1a1;
 const PLACED_SEED = 0x91ace;
 const RECORD_SEED = 0x2ec02d;
 const INIT_SEED = 0x1417;
+const ALARM_SEED = 0xa1a2;
 const WATCHDOG_SEED = 0xd06;
 
 /** Returns the life of a seed. `kind`: a cluster of `init`, a mixed pair, or one with placement rules or watchdogs. Absent: groups have home nodes. */
@@ -81,9 +86,19 @@ function ordinaryLife(seed: number, authenticator: Authenticator, mustBeMixed: b
 
 function initLife(seed: number, authenticator: Authenticator): LifeInit {
   const random = new Random(seed ^ INIT_SEED);
-  const scene = { ...initScene(random), ...(seed % FAST_EVERY === 0 && FAST_TIMES) };
+  const chosen = initScene(random);
+  const hasGateway = chosen.around === "nothing" && seed % NO_GATEWAY_EVERY !== 0;
+  const scene = {
+    ...chosen,
+    ...(hasGateway && { special: ["init", "gateway"] as const }),
+    ...(seed % FAST_EVERY === 0 && FAST_TIMES),
+  };
   const usual = randomSchedule(random, scene);
-  const schedule = random.chance(1 / SPECIAL_EVERY) ? specialSchedule(usual, scene, random) : usual;
+  const special = random.chance(1 / SPECIAL_EVERY) ? specialSchedule(usual, scene, random) : usual;
+  const schedule =
+    seed % FALSE_ALARMS_EVERY === 0
+      ? withFalseAlarms(special, new Random(seed ^ ALARM_SEED), scene)
+      : special;
   return { scene, schedule, seed: random.seed(), authenticator, wholePeace: seed % WHOLE_PEACE_EVERY === 0 };
 }
 
@@ -200,6 +215,7 @@ const SUITABLE_SURROUNDINGS: Readonly<Partial<Record<Speciality, readonly Surrou
   "isolation-freeze": [],
   "long-reports": [],
   init: [],
+  gateway: [],
   watchdog: [],
   "shared-disk": [],
   "majority-too": ["witness"],

@@ -225,6 +225,8 @@ function decisionText(effect: EngineEffect): string {
       return `fence ${effect.node}`;
     case "quorum.ask":
       return `ask for ${effect.question.alive.join(" ")}`;
+    case "quorum.check":
+      return "check";
     case "operator.answered":
       return `answer ${effect.ok} ${effect.mayStillHappen === true}`;
     case "event":

@@ -133,6 +133,7 @@ export function endFaults(cluster: SimulatedCluster, witness: SimulatedWitness |
   cluster.network.weather = FAIR;
   cluster.failures.clear();
   cluster.squatted.clear();
+  cluster.probeLoss = 0;
   cluster.switches.clear();
   if (witness !== undefined) witness.away = false;
   for (const node of cluster.nodes.values()) {

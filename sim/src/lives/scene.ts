@@ -21,7 +21,7 @@ import {
   type SimulatedQuorum,
 } from "../cluster-plan.js";
 import { SimulatedCluster } from "../cluster.js";
-import { majorityOf, SimulatedWitness } from "../quorums.js";
+import { majorityOf, reachedOf, SimulatedWitness } from "../quorums.js";
 
 /** The fencing or quorum of a cluster. The promises of a cluster depend on it (docs/safety.md). */
 export type Surroundings = "nothing" | "ping" | "fencing" | "witness" | "majority";
@@ -42,6 +42,7 @@ export type Surroundings = "nothing" | "ping" | "fencing" | "witness" | "majorit
  * - `ipfail`: groups move to the node that reaches more ping nodes.
  * - `watchdog`: fencing by watchdog, which needs a witness or a majority. `shared-disk`: fencing by a message on a shared disk.
  * - `init`: the quorum and the voters are those that `systole init` and `systole witness add` configure, and disks take their time.
+ * - `gateway`: with `init`, either of two nodes serves alone only while it reaches the gateway.
  */
 export const SPECIALITIES = [
   "compression",
@@ -61,6 +62,7 @@ export const SPECIALITIES = [
   "watchdog",
   "shared-disk",
   "init",
+  "gateway",
 ] as const;
 
 export type Speciality = (typeof SPECIALITIES)[number];
@@ -90,7 +92,13 @@ export interface Scene {
 }
 
 const NAMES = ["alpha", "bravo", "charlie", "delta", "echo", "foxtrot", "golf", "hotel", "india"] as const;
-const ADDRESS = { agent: GUARDED_AGENT, tellsElsewhere: true, isAddress: true, canHandOver: true } as const;
+const ADDRESS = {
+  agent: GUARDED_AGENT,
+  tellsElsewhere: true,
+  canProbe: true,
+  isAddress: true,
+  canHandOver: true,
+} as const;
 const AROUND: readonly Surroundings[] = ["nothing", "ping", "fencing", "witness", "majority"];
 /** Pairs of keepalive and deadtime, in milliseconds. */
 const TIMINGS = [
@@ -417,7 +425,8 @@ export function clusterOf(
     ...(placement !== undefined && { placement }),
     ...(engine !== undefined && { engine }),
   });
-  const cluster = new SimulatedCluster(plan, seed);
+  const hasGateway = special.includes("gateway");
+  const cluster = new SimulatedCluster(hasGateway ? { ...plan, ends: ["gateway"] } : plan, seed);
   cluster.operationMs = operationMs;
   const promotable = groups.flatMap(({ resources }) => resources).filter(({ canPromote }) => canPromote);
   for (const { name } of promotable)
@@ -427,6 +436,9 @@ export function clusterOf(
   witness?.attach(cluster);
   if (witness !== undefined) quorums.set("witness", isInit ? majorityOf(cluster, witness) : witness);
   if (isInit ? witness === undefined : around === "majority" || special.includes("majority-too"))
-    quorums.set("majority", majorityOf(cluster, isInit ? "init" : undefined));
+    quorums.set(
+      "majority",
+      majorityOf(cluster, hasGateway ? reachedOf(cluster, "gateway") : isInit ? "init" : undefined),
+    );
   return { cluster, witness };
 }

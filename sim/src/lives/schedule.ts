@@ -45,9 +45,9 @@ function faultMakers(random: Random, scene: Scene): readonly FaultMaker[] {
 }
 
 /** The names between which the network can be cut: nodes, ping nodes and witnesses. */
-function cutEnds({ nodes, around, ends: others }: Scene): readonly string[] {
+function cutEnds({ nodes, around, special, ends: others }: Scene): readonly string[] {
   if (others !== undefined) return [...nodes, ...others];
-  if (around === "ping") return [...nodes, "gateway"];
+  if (around === "ping" || special?.includes("gateway") === true) return [...nodes, "gateway"];
   return around === "witness" ? [...nodes, "witness"] : nodes;
 }
 
@@ -155,6 +155,31 @@ function surroundingsMakers(random: Random, { around }: Scene, node: () => strin
     () => ({ kind: "fence", by: node(), node: node() }),
     () => ({ kind: "confirm", by: node(), node: node() }),
   ];
+}
+
+/** Adds what makes a living node look lost, or a lost one alive: short pauses and cuts, firewalls, lost probes, and switches that answer ARP. */
+export function withFalseAlarms(
+  schedule: readonly Misfortune[],
+  random: Random,
+  { nodes, deadMs }: Scene,
+): readonly Misfortune[] {
+  const soon = (fault: Fault): Misfortune => ({ afterMs: Math.round(random.next() * deadMs), fault });
+  const alarm = (): readonly Fault[] => {
+    const node = random.pick(nodes);
+    const peer = random.pick(nodes.filter((name) => name !== node));
+    return random.pick<readonly Fault[]>([
+      [
+        { kind: "freeze", node },
+        { kind: "thaw", node },
+      ],
+      [{ kind: "isolate", node }, { kind: "mend" }],
+      [...nodes.map((name) => ({ kind: "isolate", node: name }) as const).slice(0, 2), { kind: "mend" }],
+      [{ kind: "cut", left: node, right: peer, medium: "eth0" }],
+      [{ kind: "lose-probes", share: random.pick([0, 0.5, 1]) }],
+      [{ kind: random.pick(["proxy", "unproxy"]), resource: "web" }],
+    ]);
+  };
+  return schedule.flatMap((one) => (random.chance(0.4) ? [...alarm().map(soon), one] : [one]));
 }
 
 /** Adds changes of the cluster record to the faults of a cluster without placement rules. */

@@ -60,6 +60,9 @@ const SHAPES = {
   fitness: "NODE RESOURCE 50: the agent reports this promotion score on the node",
   squat: "RESOURCE: a host outside the cluster uses this address",
   go: "RESOURCE: the host outside the cluster no longer uses this address",
+  proxy: "RESOURCE: a switch answers ARP for this address, also for a dead machine",
+  unproxy: "RESOURCE: the switch no longer does",
+  "lose-probes": "50%: so many probes of addresses are lost, while heartbeats pass",
   neighbour: "NODE stranger|namesake|other-key: the node hears a host of another cluster",
 } as const satisfies Readonly<Record<Fault["kind"], string>>;
 
@@ -268,7 +271,11 @@ function rareFaultLine(fault: RareFault): string {
       return `fitness ${fault.node} ${fault.resource} ${fault.score}`;
     case "squat":
     case "go":
+    case "proxy":
+    case "unproxy":
       return `${fault.kind} ${fault.resource}`;
+    case "lose-probes":
+      return `lose-probes ${shareText(fault.share)}`;
     case "neighbour":
       return `neighbour ${fault.node} ${fault.who}`;
   }
@@ -296,7 +303,11 @@ function parseRareFault(kind: string, words: readonly string[]): RareFault | und
       return { kind, node, name: one };
     case "squat":
     case "go":
+    case "proxy":
+    case "unproxy":
       return { kind, resource: node };
+    case "lose-probes":
+      return { kind, share: parseShare(node) };
     case "record": {
       const change = parseChange(words.slice(1));
       return change === undefined ? undefined : { kind, node, change };

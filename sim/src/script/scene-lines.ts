@@ -158,7 +158,7 @@ function parseMember(
     agent,
     rules,
     // Only the agent for addresses can tell whether another host has the resource.
-    ...(agent === GUARDED_AGENT && { tellsElsewhere: true }),
+    ...(agent === GUARDED_AGENT && { tellsElsewhere: true, canProbe: true }),
     ...(agent === PROMOTING_AGENT && { canPromote: true }),
     ...(handed.includes(name) && { canHandOver: true, ...(agent === GUARDED_AGENT && { isAddress: true }) }),
   };

@@ -46,7 +46,6 @@ export interface BenchOptions {
   readonly runs: number;
   /** Only for `bench:failover`. */
   readonly timings: "ordinary" | "fast" | "defaults";
-  readonly isWarm: boolean;
   readonly faults: boolean;
   readonly service: "nginx" | "haproxy";
   readonly nodes: 2 | 3;
@@ -72,7 +71,6 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
       only: { type: "string", default: "" },
       fast: { type: "boolean", default: false },
       defaults: { type: "boolean", default: false },
-      warm: { type: "boolean", default: false },
       faults: { type: "boolean", default: false },
       service: { type: "string", default: "nginx" },
       nodes: { type: "string" },
@@ -96,16 +94,15 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions {
   const nodes = Number(values.nodes ?? (hasHeartbeat ? 2 : 3));
   if (nodes !== 2 && nodes !== 3) throw new TypeError("--nodes takes 2 or 3");
   const timings = fast ? "fast" : values.defaults ? "defaults" : "ordinary";
-  const isPlain = timings === "ordinary" && service === "nginx" && !values.warm;
+  const isPlain = timings === "ordinary" && service === "nginx";
   if (hasHeartbeat && (!isPlain || nodes !== 2 || isMany))
     throw new TypeError("heartbeat is measured only with nginx on two nodes, without further options");
   if (isMany && (!isPlain || values.nodes !== undefined))
-    throw new TypeError("--addresses is measured without --fast, --defaults, --warm, --service and --nodes");
+    throw new TypeError("--addresses is measured without --fast, --defaults, --service and --nodes");
   if (!isMany && (asGroups || ipv6)) throw new TypeError("--groups and --ipv6 need --addresses");
   return {
     json,
     timings,
-    isWarm: fast || values.warm,
     faults: values.faults,
     service,
     nodes,

@@ -60,7 +60,7 @@ export async function openCluster(
 
 async function initAndJoin(
   lab: Lab,
-  { service, timings, isWarm }: BenchOptions,
+  { service, timings }: BenchOptions,
   hasSecondNetwork: boolean,
 ): Promise<void> {
   for (const node of lab.nodes)
@@ -68,7 +68,7 @@ async function initAndJoin(
   const address = `${CLUSTER_ADDRESS}/24`;
   await formCluster(lab, {
     init: ["--preset", "lan", "--interface", "eth0", "--address", address, "--service", service],
-    apply: `groups: { web: { resources: [${address}/eth0, ${service}], prefer: [master, cluster1], failback: auto${isWarm ? ", warm: true" : ""} } }`,
+    apply: `groups: { web: { resources: [${address}/eth0, ${service}], prefer: [master, cluster1], failback: auto, warm: true } }`,
   });
   const { keepaliveMs, deadAfterMs } = TIMINGS[timings];
   const addresses = [MASTER, CLUSTER1, THIRD.address].map((one) => [one, one.replace(".180.", ".181.")]);

@@ -1,10 +1,9 @@
 // `npm run bench:failover`: the acts of the walk-through, and a daemon that is killed and started, on Systole and, on request, heartbeat 3.0.6 and
 // keepalived, in turns, in the same lab with the same clients. Prints how long users were without answers, how many requests were lost, and how
 // many lasting connections were cut. Not a test: nothing here passes or fails.
-// Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast|--defaults] [--warm] [--faults]
+// Usage: node failover.js [--json] [--runs N] [--against heartbeat,keepalived] [--only NAME,...] [--fast|--defaults] [--faults]
 //                         [--service nginx|haproxy] [--nodes 2|3]
-//        --fast: deadtime 100 ms, and --warm; --defaults: the times that each program has by itself
-//        --warm: the group has `warm: true`, so its service runs on the next node too, as keepalived's does
+//        --fast: deadtime 100 ms; --defaults: the times that each program has by itself, with a lost machine and two false alarms in place of the acts of --faults
 //        --faults: only a lost carrier beside a second network, and a killed service (failover-faults.ts)
 //        --addresses N,... [--groups] [--ipv6]: instead, so many addresses beside keepalived, in one group or each in its own (failover-addresses.ts)
 import { cpus, release } from "node:os";
@@ -26,7 +25,7 @@ import {
 } from "./comparison.js";
 import { benchAddresses } from "./failover-addresses.js";
 import { DUMP_FILE, openCluster, TIMINGS } from "./failover-clusters.js";
-import { FAULTS } from "./failover-faults.js";
+import { FAULTS, SILENCES } from "./failover-faults.js";
 import { watchPackets } from "./last-packet.js";
 
 /** ICMP is the last, because keepalived ignores it, and nothing is measured after an act that went wrong. */
@@ -71,7 +70,7 @@ interface FailoverReport {
   readonly schemaVersion: 1;
   readonly machine: { readonly cpus: number; readonly kernel: string; readonly node: string };
   readonly settings: (typeof TIMINGS)[BenchOptions["timings"]] &
-    Pick<BenchOptions, "service" | "nodes" | "isWarm"> & { readonly clientIntervalMs: 5 };
+    Pick<BenchOptions, "service" | "nodes"> & { readonly clientIntervalMs: 5 };
   readonly runs: number;
   readonly acts: readonly {
     readonly id: string;
@@ -82,16 +81,16 @@ interface FailoverReport {
 
 function reportOf(
   measurements: readonly Measurement[],
-  { implementations, runs, timings, isWarm, service, nodes }: BenchOptions,
+  { implementations, runs, timings, service, nodes }: BenchOptions,
 ): FailoverReport {
-  const acts = [QUIET, ...MEASURED, BEYOND, ...FAULTS, STATUS].map(({ id, title }) => {
+  const acts = [QUIET, ...MEASURED, BEYOND, ...SILENCES, ...FAULTS, STATUS].map(({ id, title }) => {
     const ofAct = measurements.filter((one) => one.id === id);
     const own = figuresOf(valuesOf(ofAct, "systole", "gapMs"));
     const by = Object.fromEntries(implementations.map((name) => [name, actFigures(ofAct, name, own)]));
     return { id, title, by };
   });
   const machine = { cpus: cpus().length, kernel: release(), node: process.version };
-  const settings = { ...TIMINGS[timings], isWarm, service, nodes, clientIntervalMs: 5 } as const;
+  const settings = { ...TIMINGS[timings], service, nodes, clientIntervalMs: 5 } as const;
   return { schemaVersion: 1, machine, settings, runs, acts };
 }
 
@@ -154,6 +153,8 @@ const REST_MS = 10_000;
 const DRAIN_LIMIT_MS = 60_000;
 /** After this silence the client notices that a connection was cut. */
 const SILENT_MS = 1100;
+/** A client that outlasts a standstill, and the pauses of TCP after it. */
+const PATIENT_MS = 10_000;
 /** No act of a run begins later than this, so that a slow machine does not take for ever. */
 const RUN_LIMIT_MS = 240_000;
 
@@ -165,8 +166,9 @@ async function main(): Promise<void> {
     for (const implementation of options.implementations) {
       process.stderr.write(`run ${String(run)} of ${String(options.runs)}: ${implementation}\n`);
       if (!options.faults) measurements.push(...(await measure(implementation, options)));
-      // heartbeat monitors neither.
-      for (const fault of implementation === "heartbeat" ? [] : FAULTS)
+      const faults = options.timings === "defaults" && !options.faults ? SILENCES : FAULTS;
+      // heartbeat monitors neither a carrier nor a service.
+      for (const fault of implementation === "heartbeat" ? [] : faults)
         measurements.push(...(await measure(implementation, options, fault)));
     }
   }
@@ -182,16 +184,18 @@ async function measure(
   options: BenchOptions,
   fault?: Act,
 ): Promise<Measurement[]> {
-  const lab = await openCluster(implementation, options, fault !== undefined);
+  const isSilence = fault !== undefined && SILENCES.includes(fault);
+  const lab = await openCluster(implementation, options, fault !== undefined && !isSilence);
   const interrupted = (): void => {
     void lab.close().finally(() => process.exit(130));
   };
   process.once("SIGINT", interrupted);
   try {
-    const lasting = await LastingConnections.open(lab);
+    const lasting = await LastingConnections.open(lab, isSilence ? { silentMs: PATIENT_MS } : {});
     if (fault !== undefined) {
       const started = await measureAct(lab, lasting, act("cold-start"), implementation);
-      await pause(REST_MS);
+      // At any moment between two advertisements.
+      await pause(REST_MS + 1000 * Math.random());
       return [started.ok ? await measureAct(lab, lasting, fault, implementation) : started];
     }
     const measurements: Measurement[] = [];

@@ -24,7 +24,7 @@ async function three() {
 
 it("refuses a file that one node cannot use, and gives it to a node that was off, as the manual shows", async () => {
   const { cluster, alpha, bravo, charlie, before, read, allHave, settled } = await three();
-  const after = before.replace(/^(?=sync:)/m, documented("added"));
+  const after = before.replace(/^ +warm: .*\n/m, "").replace(/^(?=sync:)/m, documented("added"));
   for (const one of [alpha, bravo]) installScript(one, "exporter");
   bravo.write(NEW, after);
   expect(await bravo.systole(`plan ${NEW}`)).toMatchObject({ code: 2, out: documented("plan") });

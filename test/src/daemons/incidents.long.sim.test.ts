@@ -34,6 +34,15 @@ async function reporting(made: Promise<SimulatedDaemons>, groups = "") {
   return { cluster, alpha: cluster.alpha, bravo: cluster.bravo, told, titles, untilTold };
 }
 
+it("a pause with an early takeover is reported, although no node was declared dead", async () => {
+  const { cluster, alpha, told, untilTold } = await reporting(daemons(3));
+  alpha.card.plug(false);
+  await cluster.pass(2000);
+  alpha.card.plug(true);
+  await untilTold(/alpha did not answer for a moment/);
+  expect(told[0]?.text).toContain("so bravo has taken over");
+});
+
 it.each([
   ["two nodes with the home rule", () => writtenWith(2, "isolation: hold\npolicy: haresources")],
   ["three nodes", () => daemons(3)],

@@ -83,7 +83,7 @@ it("can drill two nodes, and lets either serve alone, but not one without a link
     { servedBy: ["bravo"] },
   ]);
   mike.card.plug(false);
-  await cluster.until(() => bravo.card.has(ADDRESS) && !mike.card.has(ADDRESS));
+  await cluster.until(() => bravo.card.has(ADDRESS) && !mike.card.answers(ADDRESS));
   mike.card.plug(true);
   await settled("web bravo");
   await healthy();
@@ -178,7 +178,7 @@ it("deletes a node with its key and its requests, and lets its machine replace a
   await servedBy("delta");
   endRequests();
   const mend = isolate(delta);
-  await cluster.until(() => /^(mike|bravo)$/.test(cluster.servers().join()) && !delta.card.has(ADDRESS));
+  await cluster.until(() => /^(mike|bravo)$/.test(cluster.servers().join()) && !delta.card.answers(ADDRESS));
   mend();
   await settled(/web (mike|bravo)/, [mike, bravo, delta]);
 });

@@ -2,7 +2,8 @@
 import { expect, it } from "vitest";
 import { expectNoLoss } from "./client.js";
 import { HEARTBEAT_PAIR, joined, sharedKey, withFiles } from "./clusters.js";
-import { FENCED_BY_HAND } from "./operating.js";
+import { daemons } from "./in-test.js";
+import { applyKeys, FENCED_BY_HAND } from "./operating.js";
 import { isolate, start, stop, when } from "./operator.js";
 import { ask } from "./results.js";
 import { ADDRESS } from "./simulated-daemons.js";
@@ -41,8 +42,10 @@ it("with lastManStanding a lost node no longer counts, and one of the other two 
   const rules = () => Promise.all([alpha, bravo].map(async (one) => (await one.status()).isolation?.rule));
   await cluster.pass(SEVERAL_DEADTIMES_MS);
   const mend = isolate(alpha);
-  await when(bravo, () => bravo.card.has(ADDRESS));
-  expect([alpha.card.has(ADDRESS), await rules()]).toEqual([false, ["denied", "in-part"]]);
+  await when(bravo, () =>
+    cluster.events("group.claimed").some(({ fields }) => fields["cause"] === "node-lost"),
+  );
+  expect([alpha.card.answers(ADDRESS), await rules()]).toEqual([false, ["denied", "in-part"]]);
   mend();
   await settled("web alpha");
   expectNoLoss(cluster, "alpha");
@@ -104,4 +107,16 @@ it("a setting that both sides of a cut have changed is a conflict, until an oper
   await bravo.must(["record", "choose", "cluster-attribute fact", loser]);
   expect((await ask(alpha, "attributes")).cluster).toEqual({ fact: `of-${loser}` });
   await healthy();
+});
+
+it.each([
+  ["on", ["bravo"]],
+  ["off", []],
+])("with `early-takeover: %s`, %j serves 2 s after the loss of the serving machine", async (key, servers) => {
+  const cluster = await daemons(3);
+  await applyKeys(cluster.alpha, `addresses: { early-takeover: ${key} }`);
+  await cluster.pass(30_000);
+  cluster.alpha.cutPower();
+  await cluster.pass(2000);
+  expect(cluster.servers()).toEqual(servers);
 });

@@ -5,8 +5,9 @@ import { applyKeys, joinedWith, refusal, untilProblems } from "./operating.js";
 import { ask, saying } from "./results.js";
 import { ADDRESS } from "./simulated-daemons.js";
 
-/** From its next start on, nginx listens on these ports. */
+/** From its next start on, nginx listens on these ports. A warm standby is ended for that. */
 function listenOn(machine: SimulatedMachine, ports: readonly number[], host?: "127.0.0.1"): void {
+  if (!machine.card.has(ADDRESS)) machine.process("nginx")?.signal("SIGKILL");
   machine.programs.set("nginx", async (process) => {
     const { calls, pid } = process;
     process.own(() => calls.write("/proc/net/tcp", "sl\n"));
@@ -55,7 +56,7 @@ it.each([2, 3])(
     await alpha.must("add --group other --address 192.0.2.29");
     await cluster.pass(70_000);
     expect(bravo.card.has(ADDRESS)).toBe(true);
-    await untilProblems(cluster, []);
+    await untilProblems(cluster, ["warm-unreachable"]);
     for (const line of ["move web alpha", "clear web"]) await alpha.must(line);
     await expectBack();
 

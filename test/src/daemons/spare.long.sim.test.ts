@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { CONF, joined } from "./clusters.js";
 import type { SimulatedMachine as Machine } from "./machine/machine.js";
 import { untilProblems } from "./operating.js";
+import { ADDRESS } from "./simulated-daemons.js";
 import { fileOf, set, start } from "./operator.js";
 import { daemons } from "./in-test.js";
 
@@ -89,7 +90,7 @@ it.each(["move web bravo", "node standby alpha", "stop"])(
     const { cluster, alpha, bravo } = await serving();
     alpha.write(SITE, "newest");
     const moved = alpha.must(line);
-    await cluster.until(() => loaded(bravo) !== undefined);
+    await cluster.until(() => bravo.card.answers(ADDRESS));
     expect(loaded(bravo)).toContain("newest");
     await moved;
   },

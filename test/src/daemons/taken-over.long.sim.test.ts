@@ -167,3 +167,17 @@ it("`join` restarts a service with `everywhere` that cannot reload the files of 
   expect([before?.isAlive, bravo.process("shop")?.isAlive]).toEqual([false, true]);
   await untilProblems(cluster, []);
 });
+
+it("an `--everywhere` unit keeps running behind its address while the whole network stands still", async () => {
+  const cluster = await daemons(3);
+  for (const one of cluster.machines) one.installService("shop", 90);
+  await cluster.alpha.must("add --yes --address 192.0.2.29 --service systemd:shop --everywhere");
+  await cluster.pass(10_000);
+  const owner = cluster.machines.find(({ card }) => card.has("192.0.2.29"));
+  const shop = owner?.process("shop");
+  const mend = cluster.lan.drop(() => true);
+  await cluster.pass(4000);
+  mend();
+  await cluster.pass(20_000);
+  expect([shop?.isAlive, owner?.card.answers("192.0.2.29")]).toEqual([true, true]);
+});

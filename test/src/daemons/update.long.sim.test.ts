@@ -99,7 +99,8 @@ it.each([
   [5000, "done"],
   [Infinity, "stopped"],
 ])("asks again a node that refuses its group for %d ms, and is %s", async (forMs, state) => {
-  const cluster = await joinedWith(2);
+  // A warm standby would have loaded its files before they break.
+  const cluster = await joinedWith(2, `groups: { web: { resources: [${ADDRESS}/24, nginx] } }`);
   const { alpha, world } = cluster;
   const updated = ask(alpha, "update --local -- true");
   await cluster.until(() =>

@@ -67,6 +67,7 @@ export interface StatusDocument {
   }[];
   readonly record?: ClusterRecord;
   readonly problems?: readonly string[];
+  readonly forecast?: readonly { readonly isEarly?: boolean }[];
   readonly addressGuard?: { readonly state: string; readonly pid?: number };
   readonly isolation?: { readonly rule: string; readonly serves: boolean };
   readonly groups: readonly {

@@ -1,6 +1,7 @@
 // The faults of a lab: those of the simulator that real hosts can have, and those that only a real kernel has.
 import { isDeepStrictEqual } from "node:util";
 import type { Fault, FaultKind } from "@systole/sim";
+import { sendSignal } from "./host.js";
 import type { LabNode } from "./lab-node.js";
 import { type Undo, type LabNetwork, dropIcmp } from "./network.js";
 import type { PowerBehaviour, Power } from "./power.js";
@@ -20,7 +21,7 @@ type FaultOf<Kind extends FaultKind> = Fault & { readonly kind: Kind };
 type SimulatedFault =
   | FaultOf<"cut" | "half-cut" | "weather" | "mend">
   | (FaultOf<"isolate"> & { readonly medium?: string })
-  | FaultOf<"kill" | "stop" | "hang" | "thaw" | "crash">
+  | FaultOf<"kill" | "stop" | "freeze" | "hang" | "thaw" | "crash">
   | FaultOf<"power-off" | "start" | "lose-disk" | "set-clock">
   | (FaultOf<"switch"> & { readonly behaviour: PowerBehaviour });
 
@@ -62,6 +63,7 @@ esac || true`;
 
 const ISOLATING: readonly LabFault["kind"][] = [
   "isolate",
+  "freeze",
   "pull-cable",
   "mute",
   "deafen",
@@ -160,6 +162,8 @@ async function cause(lab: Lab, fault: Exclude<LabFault, { kind: "mend" }>): Prom
       return lab.node(fault.node).killHard();
     case "stop":
       return stop(lab.node(fault.node));
+    case "freeze":
+      return freeze(lab.node(fault.node), await on(undefined, (network) => network.isolate(fault.node)));
     case "hang":
       return lab.node(fault.node).freeze();
     case "thaw":
@@ -176,6 +180,17 @@ async function cause(lab: Lab, fault: Exclude<LabFault, { kind: "mend" }>): Prom
       if ("path" in fault) return byScript(lab.node(fault.node), FILE_SCRIPTS[fault.kind], fault.path);
       return byScript(lab.node(fault.node), SCRIPTS[fault.kind]);
   }
+}
+
+/** A namespace has no kernel that could stand still, so the machine is cut off too. */
+function freeze({ host }: LabNode, reconnect: Undo): Undo {
+  const all = host.processes().filter(({ pid }) => pid !== host.pid);
+  for (const { pid } of all) sendSignal(pid, "SIGSTOP");
+  return async () => {
+    await reconnect();
+    // nsenter stops together with the program that it has started.
+    for (const { pid, parentPid } of all) for (const one of [pid, parentPid]) sendSignal(one, "SIGCONT");
+  };
 }
 
 async function stop(node: LabNode): Promise<void> {

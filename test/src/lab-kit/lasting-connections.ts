@@ -71,9 +71,9 @@ export class LastingConnections {
   }
 
   /** A download and a kept connection. The client ends with the lab, or with `close`. */
-  static async open(lab: Lab): Promise<LastingConnections> {
+  static async open(lab: Lab, load: Partial<Load> = {}): Promise<LastingConnections> {
     for (const { host } of lab.nodes) await host.must(MAKE_DOWNLOAD);
-    return LastingConnections.from(lab.client, CLUSTER_ADDRESS);
+    return LastingConnections.from(lab.client, CLUSTER_ADDRESS, load);
   }
 
   /** For nodes that have the file to download already. */

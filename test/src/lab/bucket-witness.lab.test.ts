@@ -123,14 +123,16 @@ describeInLab("a bucket as the witness", () => {
   });
 
   it("lets one side of a cut serve, also when the lease is deleted", LONG, async () => {
+    const holders = lab.watch(WEB, 100);
     await lab.inject(...cutsBetween(TWO));
     await expect.poll(lease, PATIENTLY).toMatchObject({ state: "held" });
     const { holder } = (await lease()) as { holder: string };
-    await expect.poll(() => lab.holdersOf(WEB), PATIENTLY).toEqual([holder]);
+    await expect.poll(() => holders.now(), PATIENTLY).toEqual([holder]);
     await bucket.request("DELETE", "/prod/shop.lease");
-    for (let look = 0; look < 250; look += 1, await pause(100)) expect(lab.holdersOf(WEB)).toEqual([holder]);
+    for (let look = 0; look < 250; look += 1, await pause(100)) expect(holders.now()).toEqual([holder]);
     expect(await lease()).toMatchObject({ state: "held", holder });
     await lab.inject({ kind: "mend" });
+    await expect.poll(() => lab.holdersOf(WEB), PATIENTLY).toEqual([holder]);
   });
 
   it("fails over, and gives a returning node the write that its lost peer has confirmed", LONG, async () => {

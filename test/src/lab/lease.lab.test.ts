@@ -18,7 +18,7 @@ const spin = { path: SPIN_PROGRAM, text: 'process.on("SIGUSR2", () => { for (;;)
 const YAML = "/etc/ha.d/systole.yaml";
 /** The address guard is off, so that the tests see only the kernel's work. */
 const guardOff = { path: YAML, text: "addresses: { guard: off }\n" };
-const bothOff = { path: YAML, text: "addresses: { lease: off, guard: off }\n" };
+const bothOff = { path: YAML, text: "addresses: { lease: off, guard: off, probe: off }\n" };
 const REAP = [process.execPath, LAUNCHER, "reap"];
 const removeAddress = ["ip", "address", "del", `${CLUSTER_ADDRESS}/24`, "dev", "eth0"];
 

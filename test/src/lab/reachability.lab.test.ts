@@ -38,6 +38,15 @@ describeInLab("the address of a group", () => {
   }, 240_000);
   afterAll(() => lab.close());
 
+  it("has a warm standby, whose closed port is a problem before a failover", LONG, async () => {
+    await lab.node("bravo").shell(FIREWALL);
+    // The serving node looks again when a resource has started.
+    await lab.systole("alpha", "restart", "nginx");
+    await expect.poll(problems, SOON).toEqual(["warm-unreachable"]);
+    await lab.node("bravo").shell("nft delete table inet own");
+    await expect.poll(problems, SOON).toEqual([]);
+  });
+
   it("is probed without a connection that the service could log", LONG, async () => {
     const accepted = () =>
       lab.node("alpha").shell("nstat -asz TcpPassiveOpens TcpOutSegs | awk '/Tcp/ { print $2 }'");

@@ -7,7 +7,7 @@ import { describeInLab } from "../lab-kit/in-lab.js";
 import { formCluster } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
 import { TWO, WEB } from "../lab-kit/machine-files.js";
-import { pause } from "../lab-kit/wait.js";
+import { monotonicMs, pause } from "../lab-kit/wait.js";
 import { ECHO_PORT, LISTED_WITHIN_MS, startEchoServer, WaitingClients } from "../lab-kit/waiting-clients.js";
 
 const WEB6 = "fd00:180::20";
@@ -17,6 +17,8 @@ const COUNT = 300;
 const TICKLED_WITHIN_MS = 5000;
 const STATEFUL =
   "add table inet f; add chain inet f in { type filter hook input priority 0; }; add rule inet f in meta l4proto tcp ct state invalid drop";
+const NO_HEARTBEATS =
+  "add table inet u; add chain inet u in { type filter hook input priority 0; }; add rule inet u in udp dport 694 drop";
 const REDIRECT = `add table inet n; add chain inet n in { type nat hook prerouting priority -100; }; add rule inet n in tcp dport 99 redirect to :${ECHO_PORT}`;
 
 let lab: Lab;
@@ -76,6 +78,28 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
     await lab.systole(first, "move", "web", first);
     expect(await harm()).toEqual({ lost: [0, 0], tickles: 0 });
     await lab.systole(first, "clear", "web");
+  });
+
+  it("keep their connections while the whole network stands still", async () => {
+    await lab.until("one owner", () => lab.holdersOf(WEB).length === 1);
+    const first = owner();
+    await connect([WEB, WEB6]);
+    await Promise.all(lab.names.map((node) => lab.inject({ kind: "isolate", node })));
+    await lab.until("the loss of the quorum", () => lab.node(first).logTail(50).includes("serves=false"));
+    await lab.inject({ kind: "mend" });
+    await lab.servedBy(first);
+    expect(await Promise.all(clients.map((one) => one.lost()))).toEqual([0, 0]);
+  });
+
+  it("keep their connections to a machine that has paused, and whose addresses were taken over early", async () => {
+    const fault: LabFault = { kind: "freeze", node: owner() };
+    await connect([WEB, WEB6]);
+    await lab.until("the forecast", async () => (await lab.status(fault.node))?.forecast?.[0]?.isEarly);
+    await lab.inject(fault);
+    await lab.until("the early takeover", () => lab.holdersOf(WEB).length === 2);
+    await lab.end(fault);
+    expect(await harm()).toEqual({ lost: [0, 0], tickles: 0 });
+    expect(lab.logs(10_000)).toContain("node.unanswering");
   });
 
   it("learn of a cut, through stateful firewalls, from a daemon that was restarted", async () => {
@@ -174,13 +198,24 @@ describeInLab("clients that wait, with two nodes", () => {
     await connect([WEB]);
   }
 
-  it("keep their connections to a node that counts as dead and still answers", async () => {
+  it("stay with their only owner while a firewall blocks heartbeats, and learn of its loss", async () => {
     await open("addresses: { tickle: on }");
-    for (const { host } of lab.nodes)
-      await nft(
-        host,
-        "add table inet u; add chain inet u in { type filter hook input priority 0; }; add rule inet u in udp dport 694 drop",
-      );
+    const holders = lab.watch(WEB, 20);
+    for (const { host } of lab.nodes) await nft(host, NO_HEARTBEATS);
+    await lab.until("the refusal", () => lab.node("bravo").logTail(50).includes("node.answering"));
+    await pause(2000);
+    expect([holders.timeWith((count) => count !== 1, 0, monotonicMs()), owner(), ...ended()]).toEqual([
+      0,
+      "alpha",
+      0,
+    ]);
+    await lab.inject({ kind: "power-off", node: "alpha" });
+    await expect.poll(ended).toEqual([COUNT]);
+  });
+
+  it("keep their connections to a second owner, with `probe: off`", { tags: "soak" }, async () => {
+    await open("addresses: { probe: off }");
+    for (const { host } of lab.nodes) await nft(host, NO_HEARTBEATS);
     await lab.until("two owners", () => lab.holdersOf(WEB).length === 2);
     await pause(TICKLED_WITHIN_MS);
     expect([tickles(), ...ended()]).toEqual([0, 0]);

@@ -19,10 +19,16 @@ const UNKNOWN = { ok: false, kind: "unknown", reason: "the API answers 503" } as
 const whatRuns = ({ nodes }: SimulatedCluster): string =>
   [...nodes.values()].map((node) => `${node.name}: ${[...node.running]} ${[...node.promoted]}`).join("; ");
 
-function stableCluster(seed: number) {
+/** `isExclusive`: no group is taken over early. */
+function stableCluster(seed: number, isExclusive: boolean) {
   const { scene: drawn, seed: lifeSeed } = lifeOfSeed(seed, AUTHENTICATOR, "init");
   // The preset `fast` has no address guard and permits no witness, which the simulator gives it.
-  const scene = drawn.deadMs === 100 ? { ...drawn, keepaliveMs: 500, deadMs: 5000 } : drawn;
+  const times = drawn.deadMs === 100 && { keepaliveMs: 500, deadMs: 5000 };
+  const groups = drawn.groups.map((group) => ({
+    ...group,
+    resources: group.resources.map((member) => ({ ...member, canHandOver: !isExclusive })),
+  }));
+  const scene = { ...drawn, ...times, groups };
   const { cluster, witness } = clusterOf(scene, lifeSeed, AUTHENTICATOR);
   for (const name of scene.nodes) cluster.start(name);
   cluster.run(4 * scene.deadMs);
@@ -31,7 +37,7 @@ function stableCluster(seed: number) {
 }
 
 it.each(seeds([1]))("seed %i: a cut that the manual calls tolerated stops nothing", (seed) => {
-  const { nodes, keepaliveMs, deadMs, cluster, witness } = stableCluster(seed);
+  const { nodes, keepaliveMs, deadMs, cluster, witness } = stableCluster(seed, true);
   const before = whatRuns(cluster);
   const run = (forMs: number): void => cluster.run(forMs, () => expect(whatRuns(cluster)).toBe(before));
   const node = nodes.find((name) => cluster.node(name).running.size > 0) ?? "";
@@ -54,7 +60,8 @@ it.each(seeds([1]))("seed %i: a cut that the manual calls tolerated stops nothin
 });
 
 it.each(SEEDS)("seed %i: the cluster of init goes on serving", (seed) => {
-  const { nodes, groups, deadMs, cluster, witness } = stableCluster(seed);
+  const isExclusive = seed % 2 === 0;
+  const { nodes, groups, deadMs, cluster, witness } = stableCluster(seed, isExclusive);
   const before = whatRuns(cluster);
   const story: string[] = [];
   const random = new Random(seed);
@@ -87,10 +94,14 @@ it.each(SEEDS)("seed %i: the cluster of init goes on serving", (seed) => {
       () => [disturb({ ...check, trouble: { kind: "hangs" } }, 15_000), run(20_000)],
       () => disturb({ kind: "witness", does: "go" }, 5 * deadMs, { kind: "witness", does: "return" }),
       () =>
-        disturb({ kind: random.pick(["hang", "freeze"]), node }, LONGEST_PAUSE * deadMs, {
-          kind: "thaw",
-          node,
-        }),
+        disturb(
+          { kind: isExclusive ? random.pick(["hang", "freeze"]) : "hang", node },
+          LONGEST_PAUSE * deadMs,
+          {
+            kind: "thaw",
+            node,
+          },
+        ),
       () =>
         disturb({ kind: "slow", node, slowMs: deadMs / 10 }, 3 * deadMs, { kind: "slow", node, slowMs: 0 }),
       // The peers have reported that they miss it, and are slow to take that back.

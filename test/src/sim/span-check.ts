@@ -152,10 +152,11 @@ class SpanCheck implements Observer {
       const { key, resources, unserved, unsure } = group;
       const servers = this.outages.servers(key);
       if (servers.length > 0) group.last = servers;
-      // A node that has released the group answers until the next one does.
+      // A node that has released the group answers until the next one does, unless it has no quorum.
       const isHandedOver = group.last.some((name) => {
-        const { isAwake, running, idle } = this.cluster.node(name);
-        return isAwake && resources.every((one) => running.has(one) || idle.has(one));
+        const { isAwake, running, idle, engine } = this.cluster.node(name);
+        const isThere = isAwake && resources.every((one) => running.has(one) || idle.has(one));
+        return isThere && (servers.length > 0 || engine.view().isolation?.serves !== false);
       });
       if (!isHandedOver) group.last = servers;
       unserved.note(servers.length === 0 && !isHandedOver, nowMs);
@@ -163,7 +164,8 @@ class SpanCheck implements Observer {
         (this.started.get(name)?.has(key) === true && !servers.includes(name)) ||
         resources.some((resource) => this.unstopped.has(`${name} ${resource}`)) ||
         [...operations.values()].some(
-          ({ action, resource }) => action !== "status" && resources.includes(resource),
+          ({ action, resource }) =>
+            action !== "status" && action !== "elsewhere" && resources.includes(resource),
         );
       unsure.note(nodes.some(isUnsure), nowMs);
     }

@@ -38,6 +38,8 @@ export interface Picture {
   readonly rules: PlacementRules;
   readonly record: ClusterRecord;
   readonly placer: Placer;
+  /** By group: the nodes that could take it over early. */
+  readonly early: readonly (readonly [string, readonly string[]])[];
   readonly views: readonly GroupView[];
 }
 
@@ -47,6 +49,8 @@ export interface GroupForecast extends Omit<Outlook, "needs"> {
   readonly servedBy: readonly string[];
   /** The commits that only the lost nodes may have. */
   readonly mayLose?: string | undefined;
+  /** Its machine is the only loss, and the next node would not wait for deadtime. Absent: false. */
+  readonly isEarly?: true;
 }
 
 export class Forecaster {
@@ -85,7 +89,7 @@ export class Forecaster {
 
   /** Plain data, and quick to make. While it stays the same, so does the forecast for the loss of each of `names`. */
   basis(): unknown {
-    const { quorum, rules, record, placer } = this.picture;
+    const { quorum, rules, record, placer, early } = this.picture;
     const copies = this.names.map((name) => this.copiesAfter([{ how: "lost", name }], undefined));
     return [
       quorum,
@@ -95,6 +99,7 @@ export class Forecaster {
       record.wishes,
       record.maintenance,
       placer.known,
+      early,
       [...this.served],
       copies,
     ];
@@ -134,6 +139,9 @@ export class Forecaster {
       record: losses.flatMap(changesOf).reduce((last, change) => changedRecord(last, change), record),
       elections: copies.filter(({ group, nodes }) => nodes.join() !== this.served.get(group)?.join()),
     });
+    const early = new Map(this.picture.early);
+    const takesEarly = (group: string, [next = ""]: readonly string[]): boolean =>
+      early.get(group)?.includes(next) === true;
     const forecasts = new Map<string, GroupForecast>();
     const forecastOf = (group: string): GroupForecast => {
       const known = forecasts.get(group);
@@ -165,7 +173,15 @@ export class Forecaster {
             (nodes.every((node) => isMaintainedOn(node, group, record))
               ? notRestarted(lostHolder)
               : undefined)));
-      const forecast = { group, servedBy, nodes: hindrance ? [] : nodes, hindrance, mayLose: lost?.mayLose };
+      const isEarly = hindrance === undefined && isOnlyLoss(servedBy, losses) && takesEarly(group, nodes);
+      const forecast = {
+        group,
+        servedBy,
+        nodes: hindrance ? [] : nodes,
+        hindrance,
+        mayLose: lost?.mayLose,
+        ...(isEarly && { isEarly }),
+      };
       forecasts.set(group, forecast);
       return forecast;
     };
@@ -212,6 +228,10 @@ export class Forecaster {
       });
     });
   }
+}
+
+function isOnlyLoss([owner]: readonly string[], [loss, ...others]: readonly Loss[]): boolean {
+  return loss?.how === "lost" && loss.name === owner && others.length === 0;
 }
 
 /** The standpoint of a peer that has told none: that of this node, but with a direct link to each peer. */

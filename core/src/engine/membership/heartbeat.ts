@@ -246,7 +246,7 @@ class HeartbeatMembership implements MembershipMachine {
       case "replayed":
         this.troubles.note(
           `replayed ${node.name}`,
-          `${node.name} sends generation ${generation} after ${node.generation}: its clock or its saved state was set back, or old frames are replayed; correct its clock and restart it`,
+          `${node.name} sends generation ${generation} after ${node.generation}: a second machine has its name and key, its clock or its saved state was set back, or old frames are replayed; switch that machine off, or correct the clock and restart the node`,
         );
         this.outbox.event("message.replayed", {
           node: node.name,

@@ -69,6 +69,8 @@ export interface GroupReport {
   readonly answers?: true;
   /** The reporting node is the warm standby of a group with `warm`. No decision depends on it. */
   readonly warm?: "started" | "failed";
+  /** The reporting node could take the group over early. Only the forecast depends on it. */
+  readonly early?: true;
 }
 
 export interface NodeReport {
@@ -80,6 +82,8 @@ export interface NodeReport {
   readonly alone?: boolean;
   /** Nodes that the reporting node does not hear. */
   readonly unheard?: readonly string[];
+  /** Owners of stateless groups whose heartbeats are late at the reporting node. Absent: it runs 1.2, or is an arbiter. */
+  readonly late?: readonly string[];
   /** Sent while another node is leaving: whether the quorum still answers this node once the other one is gone. */
   readonly quorum?: "answers" | "silent";
   /** Nodes to which this node has left all groups: it starts none before one of them reports that it can take groups. */
@@ -100,6 +104,7 @@ const STATES: readonly RunState[] = ["stopped", "starting", "started", "stopping
 const CAUSES: readonly GroupCause[] = [
   "first-start",
   "node-lost",
+  "node-late",
   "node-restarted",
   "node-joining",
   "node-leaving",
@@ -134,6 +139,7 @@ const FLAGS = {
   answers: 64,
   warm: 128,
   warmFailed: 256,
+  early: 512,
 } as const;
 const UNTOLD_OBSTACLE = "`systole status` on that node shows why";
 
@@ -196,7 +202,8 @@ export function sameReport(one: NodeReport, other: NodeReport): boolean {
     return false;
   if (!sameItems(one.prepared ?? [], other.prepared ?? []) || !sameMoves(one.moves, other.moves))
     return false;
-  if (!sameItems(one.serves ?? [], other.serves ?? [])) return false;
+  if (!sameItems(one.serves ?? [], other.serves ?? []) || !sameItems(one.late ?? [], other.late ?? []))
+    return false;
   if (!sameItems(one.relayed ?? [], other.relayed ?? [])) return false;
   for (const [key, group] of one.groups) {
     const before = other.groups.get(key);
@@ -249,6 +256,7 @@ function encode(report: NodeReport, withReasons: boolean): ByteString {
     pings,
     ...alone,
     ...missing,
+    late: report.late,
     quorum,
     ...left,
     prepared,
@@ -271,6 +279,7 @@ function flagsOf(group: GroupReport): number {
     (group.obstacle === undefined ? 0 : obstacle | (group.exhausted ? 0 : exhausted | obstacleOnly)) |
     (group.answers === true ? FLAGS.answers : 0) |
     (group.warm === "started" ? FLAGS.warm : group.warm === "failed" ? FLAGS.warmFailed : 0) |
+    (group.early === true ? FLAGS.early : 0) |
     (group.failed ? failed : 0) |
     (group.exhausted ? exhausted : 0) |
     (group.down ? down : 0) |
@@ -298,6 +307,7 @@ export function decodeReport(message: Message): NodeReport | undefined {
     pings: isCount(pings) ? pings : 0,
     ...alone,
     ...(unheard.length > 0 && { unheard }),
+    ...(Array.isArray(value["late"]) && { late: textsIn(value["late"]) }),
     ...(value["quorum"] === "answers" && { quorum: "answers" as const }),
     ...(value["quorum"] === "silent" && { quorum: "silent" as const }),
     ...(givesWayTo.length > 0 && { givesWayTo }),
@@ -355,6 +365,7 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       ...((flags & FLAGS.answers) !== 0 && { answers: true }),
       ...((flags & FLAGS.warm) !== 0 && { warm: "started" }),
       ...((flags & FLAGS.warmFailed) !== 0 && { warm: "failed" }),
+      ...((flags & FLAGS.early) !== 0 && { early: true }),
       ...(reasonText !== "" && { reason: reasonText }),
       ...((flags & FLAGS.obstacle) !== 0 && {
         obstacle: isText(obstacle) ? withoutSecrets(obstacle) : UNTOLD_OBSTACLE,

@@ -6,6 +6,8 @@
 // 4. When the owner of a claim is gone, the first suitable node claims the group for itself.
 // 5. If two nodes run a group, the one that its peer cannot hear stops it; if they hear each other, the one with the lower claim does.
 // 6. A node that was isolated, suspended or restarted renews its claim before it starts the group, so that older confirmations do not count.
+// 7. A stateless group may be claimed before its owner is dead, and then starts without that node's confirmation (early-takeover.ts).
+// 8. Without a quorum or a fence to rely on, a node takes nothing from a dead owner that still answers for an address (suspicion.ts).
 import { advised } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { isLive } from "../nodes.js";
@@ -25,7 +27,7 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
   if (deaf !== undefined) return decideUnheard(group, deaf, world);
   if (group.conflict !== undefined) return decideConflict(group, group.conflict, world);
   if (group.down !== undefined) return { wish: "stop", waiting: because("failed", [], group.down) };
-  const claim = afterFences(director.nextClaim(group, world), group, world);
+  const claim = unlessReturning(afterFences(director.nextClaim(group, world), group, world), group, world);
   if (claim !== undefined && "owner" in claim) return { claim, wish: group.runningHere ? "run" : "stop" };
   if (group.claim.owner !== world.self || world.leaving) {
     const waiting = group.runningHere ? director.reasonToKeepRunning(group.key) : undefined;
@@ -56,6 +58,21 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
   }
   if (mustRenew(group, world)) return decideRenewal(world);
   return { wish: "run", ...(claim === undefined ? {} : claim) };
+}
+
+/** Placement does not know that a node is late, or that it is about to regain its quorum. A stateless group stays with its owner meanwhile. */
+function unlessReturning(claim: NextClaim, group: GroupFacts, world: World): NextClaim {
+  if (group.isStateless !== true || claim === undefined || !("owner" in claim)) return claim;
+  const { owner = "" } = group.claim;
+  const isOwnerWell =
+    owner === world.self
+      ? group.failedAtMs === undefined && !world.leaving
+      : ownerGone(group, world) === undefined;
+  if (!isOwnerWell) return claim;
+  if (claim.owner !== undefined && claim.owner === group.takenFrom) return undefined;
+  const peer = peerOf(world, owner);
+  if (peer === undefined || !isAlone(peer)) return claim;
+  return { waiting: because("isolation", [owner], `${owner} is heard again, and may regain its quorum`) };
 }
 
 /** No group starts while a node must be fenced, and a watchdog takes its time. So a group that is served does not move until then. */
@@ -106,11 +123,13 @@ function runsWithoutHearing({ key }: GroupFacts, peer: Peer): boolean {
 }
 
 function decideUnheard(group: GroupFacts, { name, deafFromMs = 0 }: Peer, world: World): Decision {
-  if (world.nowMs < deafFromMs)
+  // A node that wakes up misses its peers until it has read their messages.
+  const untilMs = deafFromMs + (group.takenFrom === name ? 2 * world.keepaliveMs : 0);
+  if (world.nowMs < untilMs)
     return {
       wish: "run",
       waiting: because("unheard", [name], `${name} runs it too, and has not heard this node yet`),
-      againAtMs: deafFromMs,
+      againAtMs: untilMs,
     };
   if (group.conflict !== undefined) return { yieldTo: group.conflict.claim, wish: "stop" };
   return {
@@ -163,7 +182,7 @@ export function takeoverBlocker(group: GroupFacts, gone: Reason, world: World): 
   if (stuck !== undefined) return { waiting: stuck };
   if (owner !== undefined && world.mustBeFenced.has(owner))
     return { waiting: because("fencing", [owner], `${owner} must be fenced first`) };
-  const rival = rivalFor(group, world.rivals, world);
+  const rival = rivalFor(group, world.rivals, world) ?? world.suspects?.get(owner ?? "")?.mayServe;
   if (rival !== undefined) return { waiting: rival };
   // Two nodes that hear each other only through a third would otherwise keep claiming the group from each other. A node that has left claims nothing.
   const againAtMs = (group.secondHandAtMs ?? -Infinity) + LIMITS.secondHandClaimMs;
@@ -190,7 +209,7 @@ export function rivalFor(
  * A node that has never heard a peer cannot tell whether it is alone, has the wrong key, or is behind a closed firewall. Before it claims a group it
  * asks the network whether another host already uses the group's addresses.
  */
-function takenElsewhere({ elsewhere }: GroupFacts, world: World): NextClaim {
+function takenElsewhere({ elsewhere, isStateless, hasRun }: GroupFacts, world: World): NextClaim {
   if (!world.hasHeardNoPeer) return undefined;
   if (elsewhere === undefined)
     return {
@@ -201,7 +220,8 @@ function takenElsewhere({ elsewhere }: GroupFacts, world: World): NextClaim {
       ),
       asks: true,
     };
-  const { atMs, held } = elsewhere;
+  const { atMs, isDoubtful } = elsewhere;
+  const held = isDoubtful === true && isStateless === true && hasRun === true ? undefined : elsewhere.held;
   const againAtMs = atMs + world.elsewhereAgainMs;
   if (held === undefined)
     return world.nowMs < againAtMs
@@ -319,7 +339,7 @@ function startBlocker(group: GroupFacts, world: World): Reason | undefined {
   for (const peer of world.peers) {
     const { name } = peer;
     if (world.mustBeFenced.has(name)) return because("fencing", [name], `${name} must be fenced first`);
-    if (!isLive(peer)) continue;
+    if (!isLive(peer) || (name === group.takenFrom && world.suspects?.get(name)?.isSilent === true)) continue;
     const reported = peer.report?.groups.get(group.key);
     if (reported === undefined)
       return because("node-joining", [name], `${name} has not reported its groups yet`);

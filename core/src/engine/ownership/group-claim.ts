@@ -1,6 +1,5 @@
 // One group as ownership sees it: the highest known claim, the state of the group on this node, and the reason for both. A node that has heard no peer asks
-// the network before its first start, because a wrong key looks like being alone. At a takeover that would prove nothing: a machine whose disk hangs still
-// answers ARP.
+// the network before its first start, because a wrong key looks like being alone.
 import type { GroupSpec, NodeView, PolicyInit, RunState } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { because, type Reason } from "../reason.js";
@@ -48,6 +47,10 @@ export class GroupClaim {
   /** Why this node cannot serve the group, for a cause outside it. */
   obstacle: { readonly resource: string; readonly reason: string } | undefined;
   againAtMs = Number.POSITIVE_INFINITY;
+  /** The node from which the group was taken over early, until that node has released it or a later claim is made. */
+  takenFrom: string | undefined;
+  /** No early takeover follows another one before this time. */
+  earlyAgainAtMs = Number.NEGATIVE_INFINITY;
   /** This daemon goes on where an earlier one has ended. */
   isAdopted = false;
   /** The group runs only until the groups that start after it have stopped. */
@@ -130,6 +133,14 @@ export class GroupClaim {
     this.accept({ epoch: this.epoch() + 1, owner }, why);
   }
 
+  /** Called after a new claim was made or accepted. */
+  noteEarlyTakeover(self: string, nowMs: number): void {
+    if (this.why.cause !== "node-late") return;
+    [this.takenFrom] = this.why.about;
+    this.earlyAgainAtMs = nowMs + LIMITS.earlyAgainMs;
+    this.runner.handover.isEarly = this.claim.owner === self;
+  }
+
   /** Raises the epoch of the claim, so that the peers must confirm it again. Its owner and its reason stay. */
   renew(): void {
     this.claim = { ...this.claim, epoch: this.epoch() + 1 };
@@ -142,6 +153,8 @@ export class GroupClaim {
     this.why = why;
     this.conflict = undefined;
     this.failbackAtMs = undefined;
+    this.takenFrom = undefined;
+    this.runner.handover.isEarly = false;
   }
 
   /** The group's home is another node than `name`, and that node is active. */
@@ -168,13 +181,16 @@ export class GroupClaim {
     if (reported.down && sameClaim(reported.claim, this.claim)) {
       this.down ??= reported.reason ?? `${from} reports that it must stay stopped`;
     }
+    if (reported.state === "stopped" && this.takenFrom === from) this.takenFrom = undefined;
     // The owner of the claim may still start the group.
     if (reported.state === "stopped" && this.claim.owner !== from) this.holders.delete(from);
     return this.hearRival(from, reported) && this.conflict === undefined;
   }
 
   private hearHigher(from: string, reported: GroupReport, self: string, nowMs: number): void {
-    const takenFromMe = this.claim.owner === self && reported.claim.owner !== self;
+    // A renewed claim keeps its reason.
+    const isEarly = reported.why?.cause === "node-late" && reported.claim.owner !== this.claim.owner;
+    const takenFromMe = this.claim.owner === self && reported.claim.owner !== self && !isEarly;
     // Both nodes run the group: a partition has healed, and `decideConflict` chooses between the claims.
     if (takenFromMe && runsThere(reported) && this.runningHere()) {
       const sinceMs = this.conflict?.sinceMs ?? nowMs;
@@ -192,6 +208,7 @@ export class GroupClaim {
           `${from} reports that it belongs to ${reported.claim.owner ?? "no node"}`,
         ),
     );
+    if (isEarly) this.noteEarlyTakeover(self, nowMs);
   }
 
   /** True when a node that also ran the group has stopped it. An announcement made earlier could be overwritten by that node's own. */
@@ -243,6 +260,9 @@ export class GroupClaim {
       home: this.spec.home,
       claim: this.claim,
       isOld: this.claim.epoch <= this.epochFloor,
+      isStateless: this.spec.isStateless === true,
+      hasRun: this.epoch() > 0,
+      takenFrom: this.takenFrom,
       conflict: this.isRetired ? undefined : this.conflict,
       secondHandAtMs: this.secondHandAtMs,
       holders: this.holders,
@@ -265,6 +285,7 @@ export class GroupClaim {
     const isStarted = this.runner.state() === "started";
     // The start required that no other node runs the group.
     if (isStarted && !this.wasStarted) this.holders.clear();
+    if (isStarted) this.runner.handover.isEarly = false;
     this.wasStarted = isStarted;
     const failure = this.runner.startFailure;
     if (failure !== undefined && this.failedAtMs === undefined) {
@@ -366,6 +387,11 @@ export interface GroupFacts {
   readonly claim: Claim;
   /** The claim was made before this node restarted, or before it was isolated. A node that was not heard since may have taken the group. */
   readonly isOld: boolean;
+  readonly isStateless?: boolean;
+  /** This node has known a claim on the group, perhaps before it restarted. */
+  readonly hasRun?: boolean;
+  /** See `GroupClaim.takenFrom`. */
+  readonly takenFrom?: string | undefined;
   /** A higher claim of another node that runs the group too, and when it was heard. */
   readonly conflict: { readonly claim: Claim; readonly sinceMs: number } | undefined;
   readonly secondHandAtMs: number | undefined;
@@ -392,7 +418,7 @@ export interface GroupFacts {
 }
 
 /** `owner` is undefined when no node may run the group, which only a director decides. */
-interface NewClaim {
+export interface NewClaim {
   readonly owner: string | undefined;
   readonly why: Reason;
 }

@@ -13,14 +13,16 @@ import type { Protocol } from "../protocol.js";
 import { because, type Reason } from "../reason.js";
 import { answerOfOtherGroups, type ElsewhereAnswer } from "../runner/elsewhere.js";
 import type { Runner } from "../runner/runner.js";
-import { decodeUnheard, relayedStops, reportReader } from "./claim-report.js";
+import { decodeUnheard, type GroupReport, relayedStops, reportReader } from "./claim-report.js";
 import { decideGroup } from "./decide.js";
 import type { Director } from "./director.js";
+import { earlyClaim, EarlyRules } from "./early-takeover.js";
 import { GivingWay } from "./giving-way.js";
-import type { GroupClaim } from "./group-claim.js";
+import type { Decision, GroupClaim } from "./group-claim.js";
 import { PlannedChanges } from "./planned-change.js";
 import { ReportPublisher } from "./report-publisher.js";
 import { raceAgainst, SilentNodes } from "./silent-nodes.js";
+import { Suspicion } from "./suspicion.js";
 import { UnreadablePeers } from "./unreadable-peers.js";
 import { viewOf } from "./view.js";
 import { mayRunBeside, standsBy } from "./warm-standby.js";
@@ -40,6 +42,7 @@ export class Ownership implements Protocol {
   private readonly outlet: ReportPublisher;
   private readonly verdicts: GroupDecisions;
   readonly givingWay: GivingWay;
+  readonly suspicion: Suspicion;
   /** A cache, which is not part of the snapshot. */
   readonly #read = reportReader();
 
@@ -54,7 +57,9 @@ export class Ownership implements Protocol {
     );
     this.fenceWish = new FenceRequests(policy.self, policy.fencing, emit);
     this.outlet = new ReportPublisher(emit);
-    this.verdicts = new GroupDecisions(this.groups, init);
+    const early = new EarlyRules(policy);
+    this.suspicion = new Suspicion({ ...init, early, reports: this.reports });
+    this.verdicts = new GroupDecisions(this.groups, { ...init, early, suspicion: this.suspicion });
     this.givingWay = new GivingWay(policy);
   }
 
@@ -65,8 +70,12 @@ export class Ownership implements Protocol {
     if (input.kind === "message.delivered") this.givingWay.delivered(input.from, input.message);
     if (input.kind === "node.changed") this.nodeChanged(input, nodes, nowMs);
     if (input.kind === "operator.requested" && input.request.kind === "stop") this.leave(input.id);
-    const ours = this.groups.filter(({ claim }) => claim.owner === this.init.policy.self).length;
-    this.isIdle = ours === 0 && !this.groups.some((group) => group.runningHere());
+    const { self } = this.init.policy;
+    const ours = this.groups.filter(({ claim }) => claim.owner === self).length;
+    // An early takeover must not help this node to win the lease of a witness.
+    this.isIdle = this.groups.every(
+      (group) => (group.takenFrom ?? self) !== self || (group.claim.owner !== self && !group.runningHere()),
+    );
     // Peers may take the groups that this node has reported as stopped while it is isolated. This uses the standing of the previous step, so that it
     // also covers a claim that arrives with the message that ends the isolation.
     if (!this.standing.serves)
@@ -88,6 +97,7 @@ export class Ownership implements Protocol {
       group.forgetOff(isOff);
       this.noteFailure(group, nowMs);
     }
+    this.suspicion.step(nodes, this.standing, nowMs);
     const world = this.world(nodes, nowMs);
     this.init.director.update(this.groups, world);
     this.verdicts.decideAll(world, nowMs);
@@ -127,7 +137,7 @@ export class Ownership implements Protocol {
 
   isCalm(nowMs: number): boolean {
     const { leaving, standing, reports, groups } = this;
-    if (!this.unreadable.isEmpty()) return false;
+    if (!this.unreadable.isEmpty() || !this.suspicion.isCalm()) return false;
     if (leaving || reports.leaving.size > 0 || standing.take === "after a fence") return false;
     return (
       ![...reports.byName().values()].some(({ alone }) => alone) &&
@@ -148,6 +158,7 @@ export class Ownership implements Protocol {
       this.reports.deadline(nowMs),
       this.givingWay.deadline(nowMs),
       this.unreadable.deadline(),
+      this.suspicion.deadline(nowMs),
     );
     for (const group of this.groups) next = Math.min(next, group.deadline(nowMs));
     return next;
@@ -214,14 +225,21 @@ export class Ownership implements Protocol {
       return this.reports.hearUnheard(input.from, decodeUnheard(input.message), nowMs);
     const before = this.reports.hear(input.from, report, nowMs);
     this.givingWay.hear(input.from, report);
+    this.suspicion.hear(input.from, report, nodes);
     this.accusations.heard(before, report, nodes);
     if ([...report.groups.values()].some(({ fence }) => fence)) this.init.fencing.asked(input.from, nowMs);
     else this.init.fencing.recovered(input.from);
     for (const group of this.groups) {
       const reported = report.groups.get(group.spec.key);
       const wasHere = group.claim.owner === this.init.policy.self;
+      const wasTakenFromHome = group.takenFrom === input.from && group.spec.home === input.from;
       if (reported !== undefined && group.hear(input.from, reported, this.init.policy.self, nowMs))
         group.runner.announce();
+      if (wasHere && group.takenFrom === this.init.policy.self)
+        this.init.emit(
+          eventEffect("group.taken-early", { group: group.spec.key, by: group.claim.owner ?? "" }),
+        );
+      if (wasTakenFromHome && group.takenFrom === undefined) group.goHome(this.init.policy, nowMs);
       // A node that is leaving may hand over a group before it has heard that the group's home node is back.
       if (!wasHere && !report.ready && group.hasHomeBeside(input.from, nodes))
         group.goHome(this.init.policy, nowMs);
@@ -246,7 +264,11 @@ export class Ownership implements Protocol {
     if (to === "dead") {
       if (reason === "silent") this.accusations.died(node, nodes);
       this.reports.forget(node);
-      for (const group of this.groups) group.forget(node);
+      for (const group of this.groups) {
+        group.forget(node);
+        // That node may have taken the group over early, and attracted its clients.
+        if (reason === "silent" && this.suspicion.mayBeTakenUnheard(group, nodes)) group.runner.announce();
+      }
     } else if (to === "up" || to === "active") {
       this.accusations.returned(node);
       if (to === "active") this.goHome(node, nowMs);
@@ -260,6 +282,8 @@ export class Ownership implements Protocol {
 
   private noteFailure(group: GroupClaim, nowMs: number): void {
     this.fenceWish.watch(group.runner);
+    if (group.takenFrom === this.init.policy.self && group.runner.state() === "stopped")
+      group.takenFrom = undefined;
     if (!group.noteOutcome(nowMs)) return;
     const fields = { group: group.spec.key, reason: group.failureReason };
     this.init.emit(eventEffect("group.start-failed", fields));
@@ -272,7 +296,9 @@ export class Ownership implements Protocol {
   }
 
   private publish(nodes: readonly NodeView[], nowMs: number): void {
-    const groups = new Map(this.groups.map((group) => [group.spec.key, group.report()]));
+    const reportOf = (group: GroupClaim): GroupReport =>
+      this.suspicion.couldTake(group, nowMs) ? { ...group.report(), early: true } : group.report();
+    const groups = new Map(this.groups.map((group) => [group.spec.key, reportOf(group)]));
     const [ready, alone] = [nodes[0]?.state === "active" && !this.leaving, !this.standing.serves];
     const unheard = [...new Set([...unheardAmong(nodes), ...this.standing.missing])];
     const quorum = this.reports.leaving.size === 0 ? undefined : this.init.isolation.quorumAnswers(nowMs);
@@ -281,6 +307,7 @@ export class Ownership implements Protocol {
       pings: pingsOf(nodes),
       alone,
       unheard,
+      late: this.suspicion.late(),
       ...(quorum !== undefined && { quorum: quorum ? "answers" : "silent" }),
       givesWayTo: this.givingWay.to,
       prepared: this.verdicts.changes.prepared(),
@@ -312,11 +339,23 @@ export class Ownership implements Protocol {
       mustBeFenced: this.unsettled(nodes),
       rivals: this.init.fencing.rivals(),
       unreadable: this.awaited(nowMs),
+      suspects: this.suspicion.suspects(),
       behindSinceMs: this.reports.behindSinceMs(),
       leaving: this.leaving,
       standing: this.standing,
       protection: this.init.watchdog?.protection(nowMs),
       nowMs,
+    });
+  }
+
+  /** By group: the nodes that could take it over early. */
+  earlyTakers(nowMs: number): readonly (readonly [string, readonly string[]])[] {
+    return this.groups.flatMap((group) => {
+      const { key } = group.spec;
+      const peers = [...this.reports.byName()].filter(([, { groups }]) => groups.get(key)?.early === true);
+      const own = this.suspicion.couldTake(group, nowMs) ? [this.init.policy.self] : [];
+      const nodes = [...own, ...peers.map(([name]) => name)];
+      return nodes.length === 0 ? [] : [[key, nodes] as const];
     });
   }
 
@@ -344,6 +383,7 @@ export interface OwnershipInit {
   readonly fencing: FencingCases;
   readonly isolation: IsolationWatch;
   readonly watchdog: WatchdogFencing | undefined;
+  readonly nextId: () => number;
   readonly emit: (output: PolicyOutput) => void;
 }
 
@@ -357,11 +397,16 @@ class GroupDecisions {
 
   constructor(
     private readonly groups: readonly GroupClaim[],
-    private readonly init: Pick<OwnershipInit, "director" | "emit">,
+    private readonly init: Pick<OwnershipInit, "director" | "emit"> & {
+      readonly early: EarlyRules;
+      readonly suspicion: Suspicion;
+    },
   ) {
     this.changes = new PlannedChanges({
       groups,
       terms: () => init.director.handoverTerms(),
+      mayYield: (group) => init.suspicion.mayOverlap(group),
+      yieldMs: init.early.yieldMs,
       emit: init.emit,
     });
   }
@@ -398,7 +443,9 @@ class GroupDecisions {
   private decide(group: GroupClaim, world: World, nowMs: number): boolean {
     const { askable, answer } = group.elsewhere;
     const facts = group.facts(nowMs, askable ? answer : this.answerOfOthers);
-    const byClaims = decideGroup(facts, world, this.init.director);
+    const { director, suspicion } = this.init;
+    const claim = earlyClaim(group, facts, world, { director, suspicion });
+    const byClaims: Decision = claim ? { claim, wish: "stop" } : decideGroup(facts, world, director);
     const isSettled = byClaims.claim === undefined && byClaims.yieldTo === undefined && !byClaims.renews;
     const decision = isSettled ? this.changes.advance(group, byClaims, world) : byClaims;
     group.settle(decision, nowMs);
@@ -426,16 +473,16 @@ class GroupDecisions {
     if (decision.claim !== undefined) {
       const { owner, why } = decision.claim;
       group.take(owner, why);
+      group.noteEarlyTakeover(world.self, nowMs);
       this.claimed(group);
       if (facts.reasonToMove !== undefined && owner !== world.self) {
         const fields = { group: group.spec.key, from: world.self, to: owner, why: why.text };
         this.init.emit(eventEffect("group.moved-after-failures", fields));
       }
-      if (owner === world.self && group.runningHere()) group.runner.announce();
+      if (owner === world.self && group.runningHere()) group.runner.announce(claim !== undefined);
       return true;
     }
     if (decision.wish === "run" && group.runner.wanted() !== "run") group.forgetFailure();
-    const { director } = this.init;
     const isAwaited = decision.wish === "stop" && group.isUnreachable() && group.runningHere();
     if (isAwaited && mayRunBeside(group, director)) group.runner.standby.leaveRunning();
     group.runner.want(decision.wish, nowMs, this.isUrgent(group, world));
@@ -450,6 +497,7 @@ class GroupDecisions {
       ? peers.find(({ name }) => name === group.claim.owner)
       : undefined;
     if (["started", "stopping"].includes(owner?.report?.groups.get(group.spec.key)?.state ?? "")) return true;
+    if (group.runner.handover.isIn("yielding", "holding")) return false;
     if (group.isContested() || (active && !standing.serves) || group.isUnreachable()) return true;
     return this.init.director.newOwnerWaits(group, self);
   }

@@ -1,5 +1,6 @@
 // The one sequence of a planned change. It begins whenever a healthy group runs on a node that leaves, or that its claim no longer names, whatever
 // the cause and whichever placement has made the claim. Each node derives its stage from claims and reports; no message belongs to the sequence.
+// A stateless group also enters the sequence when the next node has taken it over early, or when its node loses the quorum.
 //
 // On the old node:
 //   stage           what holds                                                   it ends when
@@ -8,6 +9,8 @@
 //   demoting        a primary is demoted here; its addresses answer              the demotion is over
 //   offered         it serves, and invites the new owner (`moves`)               that node is prepared
 //   released        addresses are silent, services run; reported as stopped      the new owner has started the group
+//   yielding        another node may answer already; addresses fall silent       all are released; else `cut`
+//   holding         as `released`, but for no node in particular                 the quorum is back, and the claim decides
 //   draining        the same; older connections end                              the last byte of all bound addresses is delivered
 //   stopping        an ordinary stop, after a drain or without a handover        nothing of the group runs
 //   cut             idle resources stop at once, without a drain                 nothing of the group runs
@@ -17,10 +20,11 @@
 //
 // Invariants:
 // 1. Claims keep their meaning: the new owner starts the group, and so answers for its addresses, only after the old one has reported it stopped.
+//    The exception is an early takeover.
 // 2. Only resources that may run on two nodes (`canHandOver`) are prepared or released.
 // 3. Whatever serves the connections of an address, in its group or in a bound one, runs until that address has drained.
 // 4. No node prepares an address while the primary that it belongs to may still be promoted elsewhere: it would capture the replication.
-// 5. A node that leaves prepares nothing, and gives up what it has prepared. An isolated node cuts.
+// 5. A node that leaves prepares nothing, and gives up what it has prepared. An isolated node cuts all but the stateless groups that it has served.
 // 6. The old node releases nothing to a node on which a service has failed to start, unless no other node can take the group.
 // 7. Every wait for another node has a time limit, after which the group stops in the ordinary way. A fence, without which no node could start
 //    the group, is awaited beyond that limit unless the old node leaves.
@@ -52,6 +56,10 @@ export const UNCONSTRAINED: HandoverTerms = {
 interface PlannedChangesInit {
   readonly groups: readonly GroupClaim[];
   readonly terms: () => HandoverTerms;
+  /** Whether the group may fall silent instead of stopping. */
+  readonly mayYield: (group: GroupClaim) => boolean;
+  /** The time limit of `yielding`. */
+  readonly yieldMs: number;
   readonly emit: (output: PolicyOutput) => void;
 }
 
@@ -80,10 +88,13 @@ export class PlannedChanges {
       this.#underWay.add(group);
       if (stage === "offered" || stage === "preparing" || stage === "released")
         this.reportStage(group, stage);
-      runner.enter(stage, group.claim.owner, nowMs + limitOf(stage, group, world, this.init.terms()), nowMs);
+      const limitMs =
+        stage === "yielding" ? this.init.yieldMs : limitOf(stage, group, world, this.init.terms());
+      runner.enter(stage, group.claim.owner, nowMs + limitMs, nowMs);
     }
     handover.drain(stage === "draining" || this.servesDrain(group));
-    if (stage === "none" && !isNew) return decision;
+    if (stage === "none" && !isNew)
+      return this.servesHeldAddress(group, world) ? { ...decision, wish: "run" } : decision;
     // Other groups may wait for this stage, so everything is decided again at once.
     const untilMs = handover.untilMs > nowMs ? handover.untilMs : Infinity;
     const nextMs = Math.min(untilMs, forgiveFailure(group, nowMs), decision.againAtMs ?? Infinity);
@@ -104,19 +115,52 @@ export class PlannedChanges {
 
   private nextStage(group: GroupClaim, decision: Decision, world: World): Stage {
     const { handover } = group.runner;
-    if (!world.active || !world.standing.serves) return handover.hasIdle() ? "cut" : "none";
+    const mayServe = world.active && world.standing.serves;
     const stays = group.claim.owner === world.self && !world.leaving;
-    if (stays && decision.wish === "run")
+    if (mayServe && stays && decision.wish === "run")
       return handover.isIn("preparing") && group.runner.state() !== "started" ? "preparing" : "none";
+    if (this.mustYield(group, world)) return "yielding";
+    if (handover.isIn("yielding")) {
+      if (group.runner.state() === "stopped") return "holding";
+      return handover.hasFailedToRelease(world.nowMs) ? "cut" : "yielding";
+    }
+    if (!mayServe) return this.holds(group, world) ? "holding" : handover.hasIdle() ? "cut" : "none";
     if (group.runningHere()) return stays ? "none" : this.whileServing(group, decision, world);
     if (isInvited(group, world))
       return handover.isIn("preparing") || (isConfirmed(group, world) && this.init.terms().mayPrepare(group))
         ? "preparing"
         : "invited";
     const startsSoon = stays && group.failedAtMs === undefined && group.down === undefined;
-    if (startsSoon && handover.isIn("preparing", "released") && world.nowMs < handover.untilMs)
+    if (startsSoon && handover.isIn("preparing", "released", "holding") && world.nowMs < handover.untilMs)
       return handover.stage;
     return this.afterServing(group, world);
+  }
+
+  /** The group works here, and another node has taken it over early, or may take it over because this node has lost its quorum. */
+  private mustYield(group: GroupClaim, world: World): boolean {
+    const { runner, takenFrom, down, obstacle } = group;
+    const isDue = world.standing.serves ? takenFrom === world.self && group.isContested() : mayHold(world);
+    if (!isDue || !group.runningHere() || runner.isMaintained() || !this.init.mayYield(group)) return false;
+    return isSound(group, { state: runner.state(), down: down !== undefined, obstacle });
+  }
+
+  /** This node has no quorum, and keeps the connections of a group that it has released. */
+  private holds(group: GroupClaim, world: World): boolean {
+    const { handover } = group.runner;
+    if (!mayHold(world)) return false;
+    if (handover.isIn("holding")) return world.nowMs < handover.untilMs;
+    const isReleased = handover.isIn("released", "draining") && group.runner.state() === "stopped";
+    return isReleased && this.init.mayYield(group);
+  }
+
+  /** A stateless copy serves the connections of a bound address, which this node keeps without a quorum. */
+  private servesHeldAddress(copy: GroupClaim, world: World): boolean {
+    const { isStateless, copyOf } = copy.spec;
+    if (world.standing.serves || isStateless !== true || copyOf === undefined) return false;
+    if (!copy.runningHere() || copy.claim.owner !== world.self) return false;
+    const isHeld = (group: GroupClaim): boolean =>
+      group.runner.handover.isIn("yielding") || this.mustYield(group, world) || this.holds(group, world);
+    return this.init.groups.some((group) => isHeld(group) && this.init.terms().areBound(copy, group));
   }
 
   /** The group runs here, and must leave. */
@@ -203,6 +247,11 @@ export class PlannedChanges {
   }
 }
 
+/** A node that has stood still for deadtime has lost its addresses already. */
+function mayHold({ active, leaving, standing }: World): boolean {
+  return active && !leaving && standing.rule !== "returned";
+}
+
 /** Only the old node's release stands in the way of the start. While another peer holds the start up, the old node goes on serving. */
 function isConfirmed(group: GroupClaim, world: World): boolean {
   const { spec, claim } = group;
@@ -229,6 +278,8 @@ function limitOf(
       return LIMITS.handoverMs + (leaving ? 0 : handover.longestPreparationMs());
     case "released":
       return LIMITS.handoverMs;
+    case "holding":
+      return LIMITS.holdMs;
     // The new node outwaits both stages of the old one.
     case "preparing":
       return 2 * LIMITS.handoverMs + handover.longestPreparationMs();
@@ -266,6 +317,7 @@ function decisionIn(stage: Stage, { claim, runner }: GroupClaim, decision: Decis
         ? { wish: "run", waiting: demoted }
         : { waiting: demoted, ...decision };
     case "released":
+    case "yielding":
       return decision.wish === "run" ? { wish: "stop" } : decision;
     default:
       return decision;

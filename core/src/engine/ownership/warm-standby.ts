@@ -4,8 +4,8 @@ import type { GroupClaim, GroupFacts } from "./group-claim.js";
 import type { Peer, World } from "./world.js";
 
 /**
- * The next node stands by from the moment at which the owner counts as missing, about half of deadtime before it is dead; for a group with `warm`, always.
- * A node that has become the owner goes on until the group starts.
+ * The next node stands by from the moment at which the owner's addresses fall silent, or the owner counts as missing, about half of deadtime before it
+ * is dead; for a group with `warm`, always. A node that has become the owner goes on until the group starts.
  */
 export function standsBy(group: GroupClaim, facts: GroupFacts, world: World, director: Director): boolean {
   const { spec, runner, claim } = group;
@@ -15,7 +15,8 @@ export function standsBy(group: GroupClaim, facts: GroupFacts, world: World, dir
     return runner.standby.isOn && director.runBlocker(facts, world) === undefined;
   // A new daemon goes on as the last one did until it has heard its peers.
   if (!world.active || world.peers.some(isUnreported)) return runner.standby.isOn;
-  const isWanted = spec.warm ?? world.standing.missing.includes(claim.owner);
+  const isQuiet = world.suspects?.get(claim.owner)?.isQuiet === true;
+  const isWanted = spec.warm ?? (isQuiet || world.standing.missing.includes(claim.owner));
   return (
     isWanted && mayRunBeside(group, director) && (director.isNextInLine(facts, world) ?? runner.standby.isOn)
   );

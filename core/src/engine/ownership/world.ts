@@ -30,6 +30,18 @@ export interface Peer {
   readonly misses?: ReadonlySet<string>;
 }
 
+/** What the probes of a peer's addresses say while the peer is not heard on time. */
+export interface Suspect {
+  /** No address has answered since the peer became late, in at least one round. */
+  readonly isQuiet: boolean;
+  /** That has lasted while this node's network worked, so the peer's stateless groups may be taken over early. */
+  readonly isSilent: boolean;
+  /** Of a dead peer: why this node must take none of its groups. Undefined: the probes do not forbid that. */
+  readonly mayServe: Reason | undefined;
+  /** Of a dead peer: a host has answered the last probe, and no quorum or fence keeps the peer from serving. */
+  readonly answers: boolean;
+}
+
 export interface World {
   readonly self: string;
   /** All normal nodes in the order of the configuration, this node included. */
@@ -54,6 +66,8 @@ export interface World {
   readonly rivals: ReadonlySet<string>;
   /** By peer that may run groups although it is not heard: why its frames cannot be opened. Undefined: none, or the quorum keeps it from serving. */
   readonly unreadable?: ReadonlyMap<string, string> | undefined;
+  /** By peer that is not heard on time: what its addresses say. Absent: there is none. */
+  readonly suspects?: ReadonlyMap<string, Suspect> | undefined;
   /** What isolation permits this node to do. */
   readonly standing: Standing;
   /** Absent: no fence ends in the watchdog. */
@@ -72,6 +86,7 @@ export type Observations = Pick<
   | "mustBeFenced"
   | "rivals"
   | "unreadable"
+  | "suspects"
   | "nowMs"
 >;
 
@@ -100,6 +115,7 @@ export function worldOf(
     mustBeFenced: found.mustBeFenced,
     rivals: quorum === true ? NO_NODES : found.rivals,
     unreadable: found.unreadable,
+    suspects: found.suspects,
     standing: found.standing,
     protection: found.protection,
     nowMs: found.nowMs,

@@ -161,7 +161,7 @@ export abstract class PlacementStrategy implements RecordFacts {
     groups: Owned["groups"],
     world: World,
     standpoint: Omit<Picture["standpoint"], "node" | "present" | "roll">,
-  ): Omit<Picture, "quorum" | "views"> {
+  ): Omit<Picture, "quorum" | "early" | "views"> {
     // A peer without a quorum of its own still counts for that of this node.
     const peers = world.peers.flatMap((peer) =>
       isLive(peer) && peer.deafFromMs === undefined ? peer.name : [],

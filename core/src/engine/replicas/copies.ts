@@ -39,6 +39,7 @@ export function withCopies(
         home: node,
         resources: node === self ? group.resources.map((member) => memberOf(member, place)) : [],
         copyOf: group.key,
+        ...(group.isStateless && { isStateless: group.isStateless }),
       })),
     );
     return [...copies, ...promotions];

@@ -15,6 +15,8 @@ export interface ElsewhereAnswer {
   readonly atMs: number;
   /** Which host uses which address, as a sentence. Undefined: no host answers. */
   readonly held: string | undefined;
+  /** For several times in a row only ARP was answered, so a switch may be answering for a dead machine. */
+  readonly isDoubtful?: boolean;
 }
 
 export class Elsewhere {
@@ -24,6 +26,8 @@ export class Elsewhere {
   /** Names of resources by the id of the pending question. */
   private readonly open = new Map<number, string>();
   private held: string | undefined;
+  /** Answers in a row that have not shown a living host. */
+  private unproven = 0;
 
   constructor(private readonly init: ElsewhereInit) {
     this.askable = init.group.resources.some(({ tellsElsewhere }) => tellsElsewhere === true);
@@ -39,7 +43,7 @@ export class Elsewhere {
       if (tellsElsewhere !== true) continue;
       const id = nextId();
       this.open.set(id, name);
-      emit({ kind: "agent.run", id, resource: name, action: "elsewhere", timeoutMs });
+      emit({ kind: "agent.run", id, resource: name, action: "elsewhere", timeoutMs, needsProof: true });
     }
   }
 
@@ -52,16 +56,19 @@ export class Elsewhere {
     const resource = this.open.get(id);
     if (resource === undefined) return false;
     this.open.delete(id);
-    if (result.ok && result.state === "running")
+    if (result.ok && result.state === "running") {
       this.held ??= result.reason ?? `another host answers for ${resource}`;
+      if (result.isProven !== false) this.unproven = -1;
+    }
     if (this.open.size > 0) return true;
     const { held } = this;
+    this.unproven = held === undefined ? 0 : this.unproven + 1;
     if (held !== this.answer?.held) {
       const { key } = this.init.group;
       if (held === undefined) this.init.emit(eventEffect("group.elsewhere-gone", { group: key }));
       else this.init.emit(eventEffect("group.elsewhere", { group: key, why: held }));
     }
-    this.answer = { atMs: nowMs, held };
+    this.answer = { atMs: nowMs, held, isDoubtful: this.unproven >= LIMITS.unprovenAnswers };
     return true;
   }
 }

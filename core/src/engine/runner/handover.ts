@@ -18,6 +18,8 @@ export type Stage =
   | "demoting"
   | "offered"
   | "released"
+  | "yielding"
+  | "holding"
   | "draining"
   | "stopping"
   | "cut"
@@ -38,6 +40,8 @@ export class Handover {
   to: string | undefined;
   /** The time limit of the stage. */
   untilMs = Number.POSITIVE_INFINITY;
+  /** This node takes the group over early, so its addresses forward older connections to the former owner. */
+  isEarly = false;
   private isDraining = false;
   /** The `drain` operations that have not ended, by id: whether each is that of an address. */
   private readonly drains = new Map<number, boolean>();
@@ -78,7 +82,19 @@ export class Handover {
   /** An address of the group is being handed over, and has not drained yet. */
   hasConnections(): boolean {
     if (this.stage === "draining") return [...this.drains.values()].includes(true);
-    return this.isIn("awaiting-trial", "awaiting-claim", "offered", "released") && this.hasAddress();
+    const isBeforeDrain = this.isIn("awaiting-trial", "awaiting-claim", "offered") || this.releases();
+    return isBeforeDrain && this.hasAddress();
+  }
+
+  /** Resources that serve are to run on without serving. */
+  releases(): boolean {
+    return this.isIn("released", "yielding", "holding");
+  }
+
+  /** A resource could not be released, or an address still answers at the time limit of the stage. */
+  hasFailedToRelease(nowMs: number): boolean {
+    const isLate = nowMs >= this.untilMs;
+    return this.members.some((one) => one.mustStop || (isLate && one.isAddress && one.state !== "stopped"));
   }
 
   /** An address of the group can be handed over. */
@@ -171,7 +187,7 @@ export class Handover {
    */
   nextDown(last: readonly Member[]): NextStep {
     const able = this.able();
-    if (this.stage !== "released" || able.some(({ mustStop }) => mustStop)) return [last, "stop"];
+    if (!this.releases() || able.some(({ mustStop }) => mustStop)) return [last, "stop"];
     const runsOn = new Set(able);
     return (
       stepOf(

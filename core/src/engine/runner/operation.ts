@@ -114,12 +114,13 @@ export class CurrentOperations {
   begin(
     members: readonly Member[],
     step: ResourceStep,
-    ofStops: Pick<AgentOrder, "urgent" | "restarts"> = {},
+    { early = false, ...ofStops }: Pick<AgentOrder, "urgent" | "restarts" | "early"> = {},
   ): void {
     const how = {
       ...((step === "stop" || step === "quit") && ofStops),
       ...((step === "preheat" || step === "prepare" || step === "release") && { handover: true }),
       ...(step === "preheat" && { standby: true }),
+      ...(step === "start" && { early }),
     };
     for (const member of members) {
       if (step === "start") member.state = "starting";
@@ -161,7 +162,11 @@ export class CurrentOperations {
   }
 
   /** Runs an action beside the current operation. Returns its id; its result is ignored. */
-  runUntracked(member: Member, action: AgentAction, how?: Pick<AgentOrder, "urgent">): number {
+  runUntracked(
+    member: Member,
+    action: AgentAction,
+    how?: Pick<AgentOrder, "urgent" | "endsForwarding">,
+  ): number {
     const id = this.init.nextId();
     this.ask(member, action, id, how);
     return id;
@@ -181,7 +186,7 @@ export class CurrentOperations {
     member: Member,
     action: AgentAction,
     id: number,
-    { urgent = false, restarts = false, handover = false, standby, monitor }: Partial<AgentOrder> = {},
+    { urgent, restarts, handover, standby, monitor, early, endsForwarding }: Partial<AgentOrder> = {},
   ): void {
     const limited = handover ? "start" : action;
     const isDefault = limited !== "drain" && member.rules.operationTimeoutMs[limitOf(limited)] === undefined;
@@ -199,6 +204,8 @@ export class CurrentOperations {
       ...how,
       ...(standby && { standby }),
       ...(monitor && { monitor }),
+      ...(early && member.isAddress && { early }),
+      ...(endsForwarding && { endsForwarding }),
     });
   }
 }

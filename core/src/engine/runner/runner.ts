@@ -296,9 +296,9 @@ export class Runner {
   }
 
   /** Announces the addresses of the group on the network again. The result is ignored, because agents repeat announcements themselves. */
-  announce(): void {
+  announce(endsForwarding = false): void {
     if (this.isMaintained() || this.state() !== "started") return;
-    for (const member of this.members) this.operation.runUntracked(member, "announce");
+    for (const member of this.members) this.operation.runUntracked(member, "announce", { endsForwarding });
   }
 
   /** Enters a stage of a planned change; see `Handover`. */
@@ -417,7 +417,7 @@ export class Runner {
     const restarts = this.shouldRun();
     const next = restarts ? this.sequence.up(nowMs) : this.sequence.down();
     const urgent = this.urgent.isOn || this.handover.stage === "cut";
-    if (next !== undefined) this.operation.begin(...next, { urgent, restarts });
+    if (next !== undefined) this.operation.begin(...next, { urgent, restarts, early: this.handover.isEarly });
   }
 
   private settle(operation: Operation, result: OperationResult, nowMs: number): void {

@@ -50,6 +50,11 @@ export class WarmStandby {
     return true;
   }
 
+  /** The services are being started for the first time. */
+  isStarting(): boolean {
+    return this.outcome === undefined && this.operation.step() === "preheat";
+  }
+
   deadline(): number {
     return this.againAtMs ?? Number.POSITIVE_INFINITY;
   }

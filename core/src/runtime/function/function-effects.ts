@@ -103,6 +103,8 @@ export class FunctionEffects {
         );
       case "quorum.ask":
         return this.quorums.ask(this.begin("quorum", effect.id, life), effect.question);
+      case "quorum.check":
+        return this.quorums.checkOutside(this.begin("quorum", effect.id, life));
       case "witness.call":
         return this.work(
           this.quorums.witnesses

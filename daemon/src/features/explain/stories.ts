@@ -35,7 +35,9 @@ const STORY_STEPS = 1000;
 const ALL_STEPS = 20_000;
 /** Within this time other nodes hear what a node has done. */
 const ECHO_MS = 2000;
-const MOVES = /^(group\.(claimed|yielded|seen)|resource\.)/;
+const MOVES = /^group\.(claimed|yielded|seen)/;
+/** A new warm standby follows each move, and would hide it. */
+const ACTS = /^resource\.(?!warmed)/;
 
 /** Whether an entry is about the group or one of its copies. */
 function isOf({ fields }: JournalEntry, key: string): boolean {
@@ -90,8 +92,9 @@ class OpenStory {
 
   add(step: KeptStep): void {
     const { name, fields } = step.entry;
-    this.moves ||= MOVES.test(name) || (name === "node.changed" && fields["reason"] === "silent");
-    this.acts ||= name.startsWith("resource.");
+    this.moves ||=
+      MOVES.test(name) || ACTS.test(name) || (name === "node.changed" && fields["reason"] === "silent");
+    this.acts ||= ACTS.test(name);
     this.tellsDeath ||= name === "daemon.died";
     this.beganMs = Math.min(this.beganMs, step.wallMs);
     this.endedMs = Math.max(this.endedMs, step.wallMs);

@@ -1,6 +1,7 @@
 // `systole init` with other nodes: writes a configuration and a shared key that the operator copies to them, and checks both as `systole check` does.
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
+import type { ClusterModel } from "@systole/core";
 import { commandLine } from "@systole/core/command-lines";
 import { SystoleError } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -13,6 +14,7 @@ import { loadCheck } from "../check/index.js";
 import type { Outcome } from "../nodes/index.js";
 import { loadLeftData } from "../sync/index.js";
 import type { Answers } from "./answers.js";
+import { canStayWarm } from "./warm.js";
 import { copiedFile, KEY_FILE } from "./written-files.js";
 
 const KEY_BYTES = 32;
@@ -28,9 +30,13 @@ interface Copying {
 
 /** Throws if a service of this machine has data that would stay behind. The check of the written file reports other errors. */
 export async function expectNoDataIn(machine: Machine, answers: Answers, haDir: string): Promise<void> {
-  const systoleYaml = { path: join(haDir, "systole.yaml"), text: copiedFile(answers) };
-  const { model } = await readConfig(machine, { haDirectory: haDir, systoleYaml, isElsewhere: true });
+  const model = await modelOf(machine, answers, haDir);
   if (model !== undefined) await (await loadLeftData()).expectNoDataLeft(machine, model);
+}
+
+async function modelOf(machine: Machine, answers: Answers, haDir: string): Promise<ClusterModel | undefined> {
+  const systoleYaml = { path: join(haDir, "systole.yaml"), text: copiedFile(answers) };
+  return (await readConfig(machine, { haDirectory: haDir, systoleYaml, isElsewhere: true })).model;
 }
 
 /** An existing key is kept, because other nodes may use it. */
@@ -48,7 +54,9 @@ export async function writeForCopying(
     await machine.files.replace(keyPath, `${randomBytes(KEY_BYTES).toString("hex")}\n`, { mode: 0o600 });
     out.write(`wrote ${keyPath}, readable only by its owner\n`);
   }
-  await machine.files.replace(path, copiedFile(answers), { mode: 0o644 });
+  const model = isHere ? await modelOf(machine, answers, haDir) : undefined;
+  const isWarm = model !== undefined && (await canStayWarm(machine, model, answers.cluster));
+  await machine.files.replace(path, copiedFile(answers, isWarm), { mode: 0o644 });
   out.write(`wrote ${path}\n\n`);
   const { check } = await loadCheck();
   const code = await check(

@@ -20,6 +20,7 @@ import { loadCopies, loadFounding, type NewNode, type Outcome } from "../nodes/i
 import { loadLeftData, loadNeeds } from "../sync/index.js";
 import type { Answers } from "./answers.js";
 import { newSecret, secretFilesOf } from "./proposed-lines.js";
+import { canStayWarm } from "./warm.js";
 import { agentsFor, firstNodeFile } from "./written-files.js";
 import { bindAdvice, firstStartProblem } from "./first-start.js";
 
@@ -251,6 +252,7 @@ async function suitedFile(
       paths,
       perNode,
       agents,
+      isWarm: await canStayWarm(machine, model, answers.cluster),
       readers: factsOf(machine).groupId(READERS) === undefined ? undefined : READERS,
     },
   );

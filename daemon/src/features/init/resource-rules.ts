@@ -4,3 +4,4 @@ export * from "./proposed-lines.js";
 export { agentsFor, onInterface, resourceLines } from "./written-files.js";
 
 export { bindAdvice, firstStartProblem } from "./first-start.js";
+export { canStayWarm } from "./warm.js";

@@ -19,6 +19,7 @@ import {
   sectionOf,
   standbyEntries,
 } from "./proposed-lines.js";
+import { WARM_LINE } from "./warm.js";
 
 export const KEY_FILE = "cluster.key";
 
@@ -32,13 +33,17 @@ interface Found {
   readonly perNode?: Found["paths"];
   /** The group under which `systole web` reads the state. */
   readonly readers?: string | undefined;
+  readonly isWarm?: boolean;
 }
 
 /** The text of systole.yaml for a cluster that other machines join. It needs no change for any number of them. */
-export function firstNodeFile(answers: Answers, { paths, perNode = {}, agents, readers }: Found): string {
+export function firstNodeFile(
+  answers: Answers,
+  { paths, perNode = {}, agents, readers, isWarm = false }: Found,
+): string {
   const { cluster, nodes, interface: device, proposals, preset, watchdog } = answers;
   const cloud = answers.cloud && cloudLines(answers.cloud);
-  const entries = [proposedEntries(proposals), ...groupEntries(answers)];
+  const entries = [proposedEntries(proposals), ...groupEntries(answers, isWarm)];
   const services = answers.services.filter((text) => !proposals.some(({ service }) => service === text));
   return `# Written by \`systole init\`. Change it on any node, and run \`systole apply\`. \`systole config explain KEY\` shows what a key means.
 cluster: ${inline(cluster)}
@@ -54,7 +59,7 @@ ${cloud?.keys ?? ""}${watchdog ? WATCHDOG_LINE : ""}groups:
 ${linesOf("groups", entries)}${sectionOf("constraints", entries)}${resourceLines(services, agents, entries)}${syncLines(paths, perNode)}`;
 }
 
-function groupEntries(answers: Answers): readonly Entries[] {
+function groupEntries(answers: Answers, isWarm: boolean): readonly Entries[] {
   const { cluster, interface: device, isLocal, services, proposals } = answers;
   const placed = (addresses: readonly string[]): readonly string[] =>
     addresses.map((address) => {
@@ -71,6 +76,7 @@ function groupEntries(answers: Answers): readonly Entries[] {
           `${keyText(cluster)}:`,
           `  resources: ${inline(resources)} # ${remark}`,
           ...(answers.everywhere ? [`  ${EVERYWHERE_LINE}`] : []),
+          ...(isWarm ? [`  ${WARM_LINE}`] : []),
         ],
       },
     ];
@@ -112,7 +118,7 @@ ${majority("tieBreaker: lowest, twoNodes: { quorum: ping }", "either of two node
 }
 
 /** The text of systole.yaml for nodes that are all known, and get a copy of it. */
-export function copiedFile(answers: Answers): string {
+export function copiedFile(answers: Answers, isWarm = false): string {
   const { cluster, nodes, interface: device, addresses, services, preset = "lan", ping, watchdog } = answers;
   const names = nodes.map(({ name }) => name);
   const resources = [...addresses.map((address) => onInterface(address, device)), ...services];
@@ -127,7 +133,7 @@ ${ping === undefined ? "" : `  - ping: ${inline(ping)} # a node that reaches nei
 ${hasMajority(nodes) ? majorityLines(names.length) : ""}${watchdog ? WATCHDOG_LINE : ""}groups:
   ${keyText(cluster)}:
     resources: ${inline(resources)} # started in this order
-${answers.everywhere ? `    ${EVERYWHERE_LINE}\n` : ""}    prefer: ${inline(names)} # runs on the first of these nodes that can run it
+${answers.everywhere ? `    ${EVERYWHERE_LINE}\n` : ""}${isWarm ? `    ${WARM_LINE}\n` : ""}    prefer: ${inline(names)} # runs on the first of these nodes that can run it
     failback: manual # stays where it is when ${names.length === 2 ? "the other node" : "a preferred node"} returns; auto: moves back
 ${resourceLines(services)}`;
 }

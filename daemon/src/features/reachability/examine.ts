@@ -61,7 +61,7 @@ export async function probedByPeers(
   return new Map(valid.flatMap((one) => (one.ok ? [[one.node, one.value]] : [])));
 }
 
-/** Asks only the addresses that the group has in this node's configuration. One that this node has itself, as while it drains, would answer from here. */
+/** Asks only the addresses that the group and the nodes have in this node's configuration. One that this node has itself, as while it drains, would answer from here. */
 export function probeAll(
   machine: Machine,
   group: string,
@@ -69,7 +69,8 @@ export function probeAll(
   model: ClusterModel,
 ): Promise<Probed[]> {
   const own = Object.values(machine.system.interfaces()).flatMap((held = []) => held);
-  const allowed = addressesOf(group, model).filter((address) => !own.some((one) => one.address === address));
+  const configured = [...addressesOf(group, model), ...Object.values(model.nodeAddresses ?? {}).flat()];
+  const allowed = configured.filter((address) => !own.some((one) => one.address === address));
   return Promise.all(
     targets.map(async ({ address, ports }): Promise<Probed> => {
       if (!allowed.includes(address)) return { results: ["unknown"], isDirect: false };

@@ -15,6 +15,7 @@ import { addressesOf, probeAll, probedByPeers, opensAtStart } from "./examine.js
 import { AllKnown, knownPortsOf } from "./known-ports.js";
 import { hasUnixSocket } from "./listeners.js";
 import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
+import { answersOnPorts, standbyAlert } from "./other-nodes.js";
 import { silencesOf } from "./silences.js";
 import { MAX_PROBED, Target, type Verdict, verdictOf, targetsOf } from "./verdict.js";
 import { isInCloud } from "../../node/config/model-plugins.js";
@@ -100,6 +101,7 @@ class Watch implements DaemonTask {
           : [],
       ),
     );
+    context.handle.portProbes.add((resource, withinMs) => answersOnPorts(context, resource, withinMs));
     this.endWatching = context.events.listen((entry) => {
       const { name } = typed(entry);
       if (name === "node.changed") this.told = undefined;
@@ -176,7 +178,7 @@ class Watch implements DaemonTask {
               ports: missing.join(", "),
               former: former.node === seen.node ? "this node before" : former.node,
             })
-          : undefined;
+          : await standbyAlert(group, this.context);
     const [before, atMs] = [this.findings.get(key), this.context.machine.clock.nowMs()];
     this.findings.set(key, {
       verdict,

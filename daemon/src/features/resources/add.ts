@@ -16,7 +16,7 @@ import { loadResourceRules } from "../init/index.js";
 import { loadCopies } from "../nodes/index.js";
 import { loadLeftData, loadNeeds, loadSync, type Consent } from "../sync/index.js";
 import { type Addition, additionOf, type Database, type Wanted } from "./addition.js";
-import { membersIn, withAutoCopy, withPaths, withoutPaths } from "./edit-groups.js";
+import { membersIn, withAutoCopy, withPaths, withoutPaths, withWarm } from "./edit-groups.js";
 import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
 import { newServices, lossesHere, expectLossesAgreed } from "./losses-of-nodes.js";
 import { expectOneDatabase } from "./used-data.js";
@@ -105,7 +105,7 @@ async function withSecrets<Value>(
 /** Adds `sync` to the text, and applies it. Throws if that has not begun. */
 async function applied(
   machine: Machine,
-  { text: draft, group, unknown, proposals, database }: Addition,
+  { text: draft, group, services: added, unknown, proposals, database }: Addition,
   change: FileChange,
   options: AddOptions,
 ): Promise<{ readonly text: string; readonly copies: readonly Copy[]; readonly answer: Answer }> {
@@ -135,9 +135,11 @@ async function applied(
   const individual = needs.flatMap(({ resource, paths, isIndividual }) =>
     isIndividual && model && groupOfMember(model, resource) === group ? paths : [],
   );
+  const { canStayWarm } = await loadResourceRules();
+  const isWarm = added.length > 0 && model !== undefined && (await canStayWarm(machine, model, group));
   const text = copies.reduce(
     (edited, copy) => withPaths(edited, copy.group, copy.paths, copy.perNode),
-    withoutPaths(placed, individual),
+    withoutPaths(isWarm ? withWarm(placed, group) : placed, individual),
   );
   const copy = copies.find(
     (one) => one.group === group && one.paths.length > 0 && options.keepFiles !== true,

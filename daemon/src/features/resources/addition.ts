@@ -8,7 +8,15 @@ import { type Proposal, proposalsFor, replicatedIn } from "../../node/plugins/lo
 import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { loadResourceRules } from "../init/index.js";
-import { isCalled, meaningOf, type Member, membersIn, withEntries, withResources } from "./edit-groups.js";
+import {
+  isCalled,
+  meaningOf,
+  type Member,
+  membersIn,
+  withEntries,
+  withoutWarm,
+  withResources,
+} from "./edit-groups.js";
 import type { FileChange } from "./file-change.js";
 
 export interface Wanted {
@@ -69,6 +77,8 @@ export async function additionOf(machine: Machine, wanted: Wanted, change: FileC
     entries.push(rules.followerEntries(database.group, group));
   let text = withEntries(change.text, rules.sectionsOf(entries));
   if (isGrowing) text = withResources(text, { group, addresses, services, settings });
+  if (wanted.everywhere === true || (database !== undefined && text !== change.text))
+    text = withoutWarm(text, group);
   if (wanted.everywhere === true) {
     if (database !== undefined || others.length === 0) throw new Error(rules.NOT_EVERYWHERE);
     text = withEverywhereKey(text, group, others);

@@ -141,3 +141,16 @@ export function withoutResources(text: string, gone: readonly Omit<Member, "mean
     );
   });
 }
+
+/** Leaves a `warm` that the operator has written. */
+export function withWarm(text: string, group: string): string {
+  const path = ["groups", group, "warm"];
+  return valueAt(settingsOf(text), path) === undefined
+    ? withSettings(text, (file) => file.setIn(path, true))
+    : text;
+}
+
+export function withoutWarm(text: string, group: string): string {
+  const path = ["groups", group, "warm"];
+  return valueAt(settingsOf(text), path) === true ? withSettings(text, (file) => file.deleteIn(path)) : text;
+}

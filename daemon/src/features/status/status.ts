@@ -382,8 +382,10 @@ export function formatStatus(status: StatusDocument, output: Output): string {
 function forecastLines({ forecast = [], alerts = [] }: StatusDocument, room: Room): readonly string[] {
   const risks = riskSentences(risksIn(forecast)).map(({ text }) => text);
   const safe = forecast.flatMap(({ group, isSafe }) => (isSafe ? group : []));
+  const early = forecast.flatMap(({ group, isEarly }) => (isEarly === true ? group : []));
   const texts = [
     ...(safe.length === 0 ? [] : [`${namesText(safe)} would still be served without any one node`]),
+    ...(early.length === 0 ? [] : [`${namesText(early)} would be taken over early, before deadtime`]),
     ...risks.filter((text) => !alerts.some((alert) => alert.text === text)),
   ];
   return texts.length === 0

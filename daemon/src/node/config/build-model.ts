@@ -16,6 +16,7 @@ import { memberNames, type ClusterSettings } from "./cluster-settings.js";
 import { settingsIn, type Sections, SECTION } from "./feature-settings.js";
 import { fenceDevices, fencingConfig, hasFencing, ownFenceDevices } from "./fencing-config.js";
 import { CLIENT_API, pluginsOf, scriptEnvironment, transportsOf, type ModelParts } from "./model-plugins.js";
+import { everywhereOf } from "./systole-yaml/everywhere.js";
 import { isolationOf } from "./systole-yaml/isolation.js";
 import { requestOf } from "./systole-yaml/monitor-request.js";
 import { HARESOURCES, placementRulesOf, policyOf, recoveryRules } from "./systole-yaml/placement.js";
@@ -86,12 +87,16 @@ function everyNode({ self, cluster }: ModelParts): readonly string[] {
 
 function groupSpecs({ groups, resolutions, yaml }: ModelParts): readonly GroupSpec[] {
   const names = memberNames(groups);
+  const everywhere = Object.entries(yaml.groups ?? {}).flatMap(([key, group]) =>
+    group.everywhere === true ? [key, everywhereOf(key)] : [],
+  );
   return groups.flatMap(({ key, node, resources }) => {
+    const runsEverywhere = everywhere.includes(key ?? "") && yaml.groups?.[key ?? ""]?.clone !== undefined;
     const members = resources.flatMap((word) => {
       const resolution = resolutions.get(word.text);
       const name = names.get(word) ?? word.text;
       if (resolution === undefined) return [];
-      const canHandOver = yaml.resources?.[word.text]?.handover ?? resolution.canHandOver;
+      const canHandOver = runsEverywhere || (yaml.resources?.[word.text]?.handover ?? resolution.canHandOver);
       const member = { name, agent: resolution.agent, ...(canHandOver !== undefined && { canHandOver }) };
       return [withRules(member, yaml)];
     });
@@ -214,6 +219,7 @@ function optionalParts(
     ...(yaml.arbiter !== undefined && { arbiter: arbiterModel(yaml.arbiter, timings, parts.directory) }),
     ...(cluster.clusterName !== undefined && { cluster: cluster.clusterName.value }),
     ...(requests.length > 0 && { requests: Object.fromEntries(requests) }),
+    ...(yaml.addresses?.["early-takeover"] === "off" && { earlyTakeover: false }),
     clientAccess: clientAccess(cluster),
     ...(cluster.uuidFrom !== "file" && { uuidFrom: cluster.uuidFrom }),
     ...(cluster.autoJoin !== undefined && { autoJoin: cluster.autoJoin.value }),

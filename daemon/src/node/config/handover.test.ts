@@ -9,7 +9,7 @@ it.each([
   ["", "constraints: [{ apart: [web, other] }]", /^web is named in a constraint/],
   [", clone: {}", "", /^web has copies already/],
   ["", "resources: { nginx: { handover: false } }", /^web has `handover: false` for nginx/],
-])("refuses `warm: true` only where it has no effect: %s%s", (keys, more, said) => {
+])("warns of `warm: true` only where it has no effect: %s%s", (keys, more, said) => {
   const { value } = parseSystoleYaml(
     machine.installation,
     `groups: { web: { resources: [nginx], warm: true${keys} } }\n${more}`,

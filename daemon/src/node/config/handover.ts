@@ -33,7 +33,7 @@ export function checkHandovers(
   }
 }
 
-/** Refuses `warm: true` where it would have no effect. */
+/** Warns of `warm: true` where it would have no effect. */
 export function checkWarmGroups(
   { settings: { groups = {}, constraints = [], resources = {} }, place }: SystoleSettings,
   meanings: ReadonlyMap<string, ResourceMeaning>,
@@ -57,7 +57,7 @@ export function checkWarmGroups(
         `has \`handover: false\` for ${service}`,
     ].find(Boolean);
     if (warm !== true || why === undefined) continue;
-    problems.error(
+    problems.warning(
       place("groups", name, "warm"),
       "yaml.contradiction",
       `${name} ${why}; delete \`warm: true\``,

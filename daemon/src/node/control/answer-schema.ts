@@ -152,6 +152,7 @@ const Peer = v.object({
   ),
   mode: optional(Mode, "the mode that the node reports"),
   trusts: described(v.array(v.string()), "nodes whose keys this node has revoked and the peer still trusts"),
+  hasTwin: optional(v.boolean(), "true: two machines send with its key"),
 });
 
 const AttributeValues = byName(v.string());

@@ -55,6 +55,8 @@ export interface ClusterHandle {
   readonly beforeMoves: Set<(request: OperatorRequest, hasObstacles: boolean) => Promise<void>>;
   /** This node prepares a resource for a planned move after each of these. They never reject. */
   readonly beforeHandovers: Set<(resource: string) => Promise<void>>;
+  /** Each may show that a node which is not heard still serves an address. They never reject. */
+  readonly portProbes: Set<(resource: string, withinMs?: number) => Promise<boolean>>;
   /** The results of the operations of services pass through each of these. One that rejects changes nothing. */
   readonly reviews: Set<Review>;
   /** As `Cluster.setObstacles`. */

@@ -305,6 +305,14 @@ export const STATUS_PROBLEMS = {
     subject: "group",
     permitsUpdate: true,
   },
+  "warm-unreachable": {
+    text: "{node} is the warm standby of {group}, but does not answer on port {ports}, as {owner} does",
+    matters: "after a failover, clients of that port would get no answer",
+    advice:
+      "open that port in the firewall of {node}, and give the service the same configuration on both nodes",
+    subject: "group",
+    permitsUpdate: true,
+  },
   "group-listens-otherwise": {
     text: "{group} does not listen on {ports} on {node}, as it did on {former}",
     matters: "clients of that port get no answer",

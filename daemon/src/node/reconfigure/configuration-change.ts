@@ -134,6 +134,7 @@ type Before = Pick<GoodConfig, "model" | "effective">;
 const KEYS: Readonly<Record<string, string>> = {
   pingNodes: "media.ping",
   failback: "defaults.failback",
+  earlyTakeover: "addresses.early-takeover",
   hopFudge: "heartbeat",
   innerSignature: "heartbeat",
   compression: "heartbeat",

@@ -38,6 +38,7 @@ function edited(name: string, text: string): ReturnType<Reloads["requests"]> {
     problemSources: new Set(),
     beforeMoves: new Set(),
     beforeHandovers: new Set(),
+    portProbes: new Set(),
     reviews: new Set(),
     onRecord: () => undefined,
     onExpelled: () => undefined,

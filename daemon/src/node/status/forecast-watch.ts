@@ -84,10 +84,18 @@ export class ForecastWatch {
   private *make(forecaster: Forecaster, basis: string): Work<void> {
     const served = [...forecaster.served].filter(([, nodes]) => nodes.length > 0);
     const risksOf = new Map(served.map(([group]) => [group, [] as Risk[]]));
+    const early = new Set<string>();
     for (const name of forecaster.names)
-      for (const { group, hindrance, mayLose } of yield* forecaster.after([{ how: "lost", name }]))
+      for (const { group, hindrance, mayLose, isEarly } of yield* forecaster.after([{ how: "lost", name }])) {
         if (hindrance !== undefined) risksOf.get(group)?.push({ without: name, ...hindrance, mayLose });
-    const forecast = [...risksOf].map(([group, risks]) => ({ group, isSafe: risks.length === 0, risks }));
+        if (isEarly) early.add(group);
+      }
+    const forecast = [...risksOf].map(([group, risks]) => ({
+      group,
+      isSafe: risks.length === 0,
+      risks,
+      ...(early.has(group) && { isEarly: true }),
+    }));
     this.made = [{ basis, forecast }, ...this.made.slice(0, 1)];
   }
 

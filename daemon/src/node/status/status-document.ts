@@ -48,7 +48,7 @@ export function statusDocument(status: ClusterStatus, joint?: JointForecast): St
     disks: status.disks,
     health: status.health,
     addressGuard: status.addressGuard,
-    problems: [...(status.problems ?? []), ...suspendedRequests(policy)],
+    problems: [...(status.problems ?? []), ...twinsIn(keys), ...suspendedRequests(policy)],
     counters: status.counters,
   });
   const situation = withForecast(
@@ -102,6 +102,15 @@ function recordFields(record: ClusterRecord) {
 /** Absent if no single node decides where groups run; null while none can. */
 function coordinatorOf({ coordinator, record, byHome }: PolicyView): StatusDocument["coordinator"] {
   return byHome || (coordinator ?? record) === undefined ? undefined : (coordinator ?? null);
+}
+
+function twinsIn(keys: KeyReport | undefined): readonly string[] {
+  return (keys?.peers ?? [])
+    .filter(({ hasTwin }) => hasTwin === true)
+    .map(
+      ({ node }) =>
+        `two machines send with the key of ${node}, as after cloning a machine; switch the copy off, or let it join as a new node`,
+    );
 }
 
 /** Requests that will count again without anybody repeating them. */

@@ -288,6 +288,10 @@ export const Forecast = v.object({
     "true: it would be served, with every commit, if any one node or witness were lost now",
   ),
   risks: v.array(Risk),
+  isEarly: optional(
+    v.boolean(),
+    "true: if its machine were lost now, the next node would take it over early; absent: at `deadtime`",
+  ),
 });
 
 const Status = v.object({

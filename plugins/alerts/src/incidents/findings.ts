@@ -174,6 +174,12 @@ function ofEvent(entry: JournalEntry): Described | undefined {
     const text = `${node} ${reason === "restarted" ? "has restarted without notice" : "was not heard"}`;
     return finding(idOf("node-silent", node), subjectOfNode(node), { text });
   }
+  // A machine that has only paused is never declared dead.
+  if (name === "group.taken-early")
+    return finding(idOf(name, self, self), subjectOfNode(self), {
+      node: self,
+      text: `${self} did not answer for a moment, so ${fields.by} has taken over`,
+    });
   if (name === "daemon.died") return finding(idOf(name, self, self), subjectOfNode(self), { node: self });
   // It is a part of the loss of this node, which the new owner has reported.
   if (name === "group.yielded" && fields.to !== undefined)

@@ -40,7 +40,7 @@ export class Lan {
 
   /** Those that answer ARP for the address. */
   holders(address: string): readonly Card[] {
-    return this.cards.filter((card) => card.isUp && card.has(address) && !card.silent.has(address));
+    return this.cards.filter((card) => card.isUp && card.answers(address));
   }
 
   /** The card that gets what `from` sends to the address. */
@@ -107,6 +107,10 @@ export class Card extends EventEmitter {
   plug(isPlugged: boolean): void {
     this.hasCarrier = isPlugged;
     this.emit("link", { kind: "link", interface: this.link });
+  }
+
+  answers(address: string): boolean {
+    return this.has(address) && !this.silent.has(address);
   }
 
   has(address: string): boolean {

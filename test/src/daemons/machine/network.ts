@@ -61,7 +61,10 @@ export function networkOf(process: SimulatedProcess): Network {
     },
     handover: {
       obstacle: async () => undefined,
-      ownerOf: ({ address }) => kernel(() => neighbours(lan.holders(address))[0]?.mac),
+      ownerOf: async ({ address }, withinMs = 0) => {
+        const ask = (): string | undefined => neighbours(lan.holders(address))[0]?.mac;
+        return (await kernel(ask)) ?? (await process.sleep(withinMs).then(ask));
+      },
       silence: ({ address }) => kernel(() => void card.silent.add(address)),
       answer: ({ address }) => kernel(() => void card.silent.delete(address)),
       forget: (address) => kernel(() => void card.silent.delete(address)),

@@ -1,5 +1,5 @@
 // A simulated service, such as nginx. It reads the files in /etc/NAME, refuses one with the word `broken`, and listens on a port.
-// Only a start finds `fault=refuses`, `fault=ends`, `fault=silent` and `fault=slow`, `loopback` and `port=N`. SIGUSR1 closes the port.
+// Only a start finds `fault=refuses`, `fault=ends`, `fault=silent` and `fault=slow` and `loopback`. A reload also finds `port=N`. SIGUSR1 closes the port.
 // With `fault=nowhere` the files of nginx name no port.
 import type { BlockingFiles } from "@systole/core/files";
 import type { Program } from "./process.js";
@@ -39,7 +39,9 @@ export function serviceProgram(name: string, usualPort: number): Program {
     };
     await process.sleep(START_MS);
     const text = textBelow(calls, `/etc/${name}`);
-    const [fault, port] = [/fault=(\w+)/.exec(text)?.[1], Number(/port=(\d+)/.exec(text)?.[1] ?? usualPort)];
+    const fault = /fault=(\w+)/.exec(text)?.[1];
+    const wantedPort = (): number =>
+      Number(/port=(\d+)/.exec(textBelow(calls, `/etc/${name}`))?.[1] ?? usualPort);
     if (fault === "refuses" || !load()) return 1;
     process.own(() => calls.remove(`/run/${name}.loaded`));
     if (fault !== undefined) {
@@ -47,16 +49,24 @@ export function serviceProgram(name: string, usualPort: number): Program {
       await process.sleep({ ends: 1000, slow: 200_000 }[fault] ?? 1e9);
       if (fault === "ends") return 1;
     }
-    process.handlers.on("SIGHUP", load);
-    const open = await process.ports.sockets.listen({ port }, (socket) =>
-      socket.on("error", () => undefined).resume(),
-    );
-    const line = `0: ${text.includes("loopback") ? "0100007F" : "00000000"}:${port.toString(16)} 00000000:0000 0A 0:0 0:0 0 0 0 ${pid}\n`;
-    calls.write("/proc/net/tcp", line, { how: "append" });
+    const listen = async (port: number) => {
+      const open = await process.ports.sockets.listen({ port }, (socket) =>
+        socket.on("error", () => undefined).resume(),
+      );
+      const line = `0: ${text.includes("loopback") ? "0100007F" : "00000000"}:${port.toString(16)} 00000000:0000 0A 0:0 0:0 0 0 0 ${pid}\n`;
+      calls.write("/proc/net/tcp", line, { how: "append" });
+      const unlist = (): void => calls.write("/proc/net/tcp", calls.text("/proc/net/tcp").replace(line, ""));
+      process.own(unlist);
+      return { port, close: () => (unlist(), void open.close()) };
+    };
+    let listening = await listen(wantedPort());
     calls.link("symbolic", `socket:[${pid}]`, `/proc/${pid}/fd/3`);
-    const unlist = (): void => calls.write("/proc/net/tcp", calls.text("/proc/net/tcp").replace(line, ""));
-    process.own(unlist);
-    process.handlers.on("SIGUSR1", () => (unlist(), void open.close()));
+    process.handlers.on("SIGHUP", async () => {
+      if (!load() || wantedPort() === listening.port) return;
+      listening.close();
+      listening = await listen(wantedPort());
+    });
+    process.handlers.on("SIGUSR1", () => listening.close());
     host.systemd.notify(process, "READY=1");
     return new Promise(() => undefined);
   };

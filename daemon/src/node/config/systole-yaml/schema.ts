@@ -44,7 +44,11 @@ const Addresses = mapping({
   ),
   probe: optional(
     oneOf(["on", "off"], "write `on` or `off`"),
-    "Whether a node that has never heard a peer first asks the network whether another host uses an address (ARP, neighbour discovery). Default `on`.",
+    "Whether a node asks the network who has an address (ARP, neighbour discovery, ping) before it takes the address from a node that it does not hear. Default `on`. `off` also ends early takeovers.",
+  ),
+  "early-takeover": optional(
+    oneOf(["on", "off"], "write `on` or `off`"),
+    "Whether the next node takes a stateless group over before `deadtime`, when the addresses of the group have stopped answering. Default `on`. See docs/addresses.md#early-takeover.",
   ),
   tickle: optional(
     oneOf(["on", "off"], "write `on` or `off`"),
