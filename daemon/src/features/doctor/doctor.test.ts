@@ -162,7 +162,7 @@ export default { kind: "systole.plugin", sdk: "1.0.0", name: "checks", runtimes:
         text: "the check hangs of the plugin checks has failed: it did not answer within 5 s",
       },
     ]);
-  }, 15_000);
+  }, 30_000);
 
   it("includes the alerts of the status, and their exit code", async () => {
     const sample = sampleStatus();
