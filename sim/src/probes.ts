@@ -1,4 +1,4 @@
-// What a node finds when it asks the network who has an address.
+// Simulates the answers to a probe of an address.
 //
 //   the address is on                          the probe is answered   with proof
 //   a machine that runs, and can be reached    yes, unless it is lost  yes

@@ -108,8 +108,7 @@ export class AddressAgent implements ResourceAgent {
         this.#started.set(scopedAddress(here[0]), "present");
         return succeeded("running");
       }
-      const placement: Placement =
-        here[0] === undefined ? await this.#place(wanted.value, host) : placeOf(here[0], host);
+      const placement = await this.#place(wanted.value, host, here[0]);
       if (!placement.ok) return failed("not-here", placement.reason);
       const { spec, link } = placement;
       if (!link.up) return failed("not-here", `interface ${link.name} is down on this node`);
@@ -283,7 +282,7 @@ export class AddressAgent implements ResourceAgent {
     const host = await lookAtHost(this.#network);
     // An address stays on an interface that is renamed, where it can no longer be kept.
     const held = this.#keeper.placeOf(this.#idOf(wanted.value)) ?? findAddress(wanted.value, host).here[0];
-    const placement = held === undefined ? await this.#place(wanted.value, host) : placeOf(held, host);
+    const placement = await this.#place(wanted.value, host, held);
     return placement.ok
       ? whyUnreachable(placement.link, wanted.value.family, this.#network)
       : placement.reason;
@@ -321,8 +320,7 @@ export class AddressAgent implements ResourceAgent {
     return await answering(async () => {
       const host = await lookAtHost(this.#network);
       const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
-      const placement =
-        here[0] === undefined ? await this.#place(wanted.value, host) : placeOf(here[0], host);
+      const placement = await this.#place(wanted.value, host, here[0]);
       if (!placement.ok) return failed("not-here", placement.reason);
       const { spec, link } = placement;
       if (!link.up || link.loopback) return succeeded("stopped");
@@ -355,7 +353,7 @@ export class AddressAgent implements ResourceAgent {
       const host = await lookAtHost(this.#network);
       const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
       const [held] = here;
-      const placement = held === undefined ? await this.#place(wanted.value, host) : placeOf(held, host);
+      const placement = await this.#place(wanted.value, host, held);
       const obstacle =
         (moved[0] && heldElsewhere(wanted.value, moved[0])) ??
         (isOnLoopback ? ALSO_ON_LOOPBACK : undefined) ??
@@ -383,7 +381,7 @@ export class AddressAgent implements ResourceAgent {
     const host = await lookAtHost(this.#network);
     // The route to an address of this node leads to loopback.
     const [held] = findAddress(wanted.value, host).here;
-    const placement = held === undefined ? await this.#place(wanted.value, host) : placeOf(held, host);
+    const placement = await this.#place(wanted.value, host, held);
     if (!placement.ok || !placement.link.up) return [];
     if (placement.link.loopback) return [`a planned move cuts open connections, because ${ON_LOOPBACK}`];
     const obstacle = await this.#network.handover?.obstacle(placement.spec);
@@ -425,7 +423,9 @@ export class AddressAgent implements ResourceAgent {
     this.#keeper.removed(address);
   }
 
-  async #place(wanted: WantedAddress, host: HostView): Promise<Placement> {
+  /** Where the address is `held`, or else where it belongs. */
+  async #place(wanted: WantedAddress, host: HostView, held?: AddressSpec): Promise<Placement> {
+    if (held !== undefined) return placeOf(held, host);
     const complete = wanted.interface !== undefined && wanted.prefixLength !== undefined;
     return placeAddress(
       wanted,

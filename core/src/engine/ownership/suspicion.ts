@@ -231,7 +231,7 @@ export class Suspicion {
     const dueMs = this.dueMs(peer);
     const isLate = watch.mayGoEarly && nowMs >= dueMs + LIMITS.lateMs;
     const { absence } = watch;
-    // What has been done about a silence is not undone when the count begins anew.
+    // A peer that was found silent stays silent until it is heard, even if this node stands still meanwhile.
     const goesOn = absence?.isSilent === true && (peer.heardAtMs ?? 0) < absence.dueMs;
     if (!isLate && !isMissing && !goesOn && peer.state !== "dead") {
       if (absence !== undefined) watch.askAtMs = nowMs + this.pauseWhileHeardMs(watch);

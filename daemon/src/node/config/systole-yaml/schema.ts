@@ -44,7 +44,7 @@ const Addresses = mapping({
   ),
   probe: optional(
     oneOf(["on", "off"], "write `on` or `off`"),
-    "Whether a node asks the network who has an address (ARP, neighbour discovery, ping) before it takes the address from a node that it does not hear. Default `on`. `off` also ends early takeovers.",
+    "Whether a node probes an address (ARP, neighbour discovery, ping) before it takes that address from a silent node. Default `on`. `off` also ends early takeovers.",
   ),
   "early-takeover": optional(
     oneOf(["on", "off"], "write `on` or `off`"),
