@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 /** Debian packages by program. */
 const PACKAGES = {
   nginx: "nginx",
+  "/usr/lib/nginx/modules/ngx_stream_module.so": "libnginx-mod-stream",
   haproxy: "haproxy",
   ip: "iproute2",
   arping: "iputils-arping",

@@ -152,6 +152,13 @@ async function makeRpm(work, build) {
   const tree = join(work, "tree");
   await addInstallation(tree, "site-functions", build);
   rmSync(join(tree, PROGRAM, "unattended-upgrades"), { recursive: true });
+  // SELinux takes every file in /usr/lib for a library, and would confine a service that begins with one.
+  write(
+    join(tree, "usr/libexec/systole/systole"),
+    `${INSTALLED_HEAD}\nrequire("/${PROGRAM}/bin/systole");\n`,
+  );
+  rmSync(join(tree, "usr/bin/systole"));
+  symlinkSync("../libexec/systole/systole", join(tree, "usr/bin/systole"));
   setModes(tree);
   const [VERSION, RELEASE] = build.rpm.split("-");
   const libraries = build.runtime.libraries.map((path) => `|^${basename(path).replaceAll("+", "[+]")}`);

@@ -47,6 +47,7 @@ if [ "$1" = 0 ]; then after_removal; fi
 %config(noreplace) /etc/logrotate.d/systole
 /usr/bin/systole
 /usr/lib/systole
+/usr/libexec/systole
 /usr/lib/systemd/system/*
 /usr/share/bash-completion/completions/systole
 /usr/share/fish/vendor_completions.d/systole.fish

@@ -26,6 +26,10 @@ export const LIMITS = {
   stopRetries: 10,
   stopRetryMs: 1000,
   stuckStopRetryMs: 30_000,
+  /** @limit Resources: Time for which a stateless group waits for a service that is paused, or has failed and does not stop. The group moves. */
+  stuckMs: 5000,
+  /** After a group has left because of a pause, its service is checked at this interval. */
+  pauseCheckMs: 2000,
   /** In an urgent stop, the addresses of a group wait at most this long for its other resources. */
   urgentStopMs: 200,
   /** In a planned change, the old node waits at most this long for the new one to prepare the group, beyond the time limits of its starts, and again to start it. */

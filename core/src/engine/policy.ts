@@ -33,6 +33,7 @@ import { IsolationWatch } from "./isolation/isolation.js";
 import { isLive, isRelayed, peersIn } from "./nodes.js";
 import { encodeReport, REPORT_FIELD } from "./ownership/claim-report.js";
 import { cleanUp } from "./ownership/cleanup.js";
+import type { LeftPromises } from "./ownership/giving-way.js";
 import type { LeftGroup } from "./ownership/group-claim.js";
 import { type Configuration, Groups } from "./ownership/groups.js";
 import { Ownership } from "./ownership/ownership.js";
@@ -59,6 +60,7 @@ type StrategyClass = new (init: PolicyInit, emit: (output: PolicyOutput) => void
 /** Keys of the continuation that no group can have. */
 const LEFT_BY_PLACEMENT = "";
 const LEFT_BY_WATCHDOG = " ";
+const LEFT_BY_PEERS = "  ";
 
 class Policy implements PolicyMachine {
   /** Must stay the first field: a snapshot writes an object where it meets it first, and the other fields refer to the groups. */
@@ -130,6 +132,8 @@ class Policy implements PolicyMachine {
       nextId,
       emit,
     });
+    const left = init.continues?.state as Readonly<Record<string, LeftPromises>> | undefined;
+    this.ownership.givingWay.adopt(left?.[LEFT_BY_PEERS]);
   }
 
   private get protocol(): Protocol {
@@ -292,7 +296,8 @@ class Policy implements PolicyMachine {
     const relayed = nodes.filter(isRelayed).map(({ name }) => name);
     const picture = this.placement.picture(this.groups.all, world, {
       ...(relayed.length > 0 && { relayed }),
-      gaveWay: [...ownership.givingWay.by],
+      gaveWay: [...ownership.givingWay.by.keys()],
+      promises: ownership.givingWay.promises(nodes),
       silence: host.silence,
       leaseHolder: isolation.leaseHolder(),
       pinged: isolation.pinged,
@@ -329,6 +334,7 @@ class Policy implements PolicyMachine {
     const left = (this.#cached.continuation ??= Object.fromEntries([
       ...this.groups.all.map((group) => [group.spec.key, group.left()]),
       [LEFT_BY_PLACEMENT, this.placement.left()],
+      [LEFT_BY_PEERS, this.ownership.givingWay.left()],
     ]) as object);
     if (this.watchdog === undefined) return left;
     const watchdog = this.watchdog.left(nowMs);

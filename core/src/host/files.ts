@@ -2,6 +2,7 @@
 import type { Stats } from "node:fs";
 import { dirname } from "node:path";
 import { Mutex } from "../ports/concurrency.js";
+import { isShortage } from "../ports/errors.js";
 
 // prettier-ignore
 export type FileInfo = Pick<Stats,
@@ -148,7 +149,10 @@ export async function flushDirectory(files: Files, path: string): Promise<void> 
   await directory.flush().finally(() => directory.close());
 }
 
-/** The text of a regular file of at most `maxBytes`, or else undefined. Never opens a pipe or a device, to which a link of another account may lead. */
+/**
+ * The text of a regular file of at most `maxBytes`, or else undefined. Never opens a pipe or a device, to which a link of another account may lead.
+ * Rejects only for a shortage, which says nothing about the file.
+ */
 export async function regularText(files: Files, path: string, maxBytes: number): Promise<string | undefined> {
   try {
     const file = await files.open(path, "name");
@@ -158,7 +162,8 @@ export async function regularText(files: Files, path: string, maxBytes: number):
     } finally {
       await file.close();
     }
-  } catch {
+  } catch (error) {
+    if (isShortage(error)) throw error;
     return undefined;
   }
 }

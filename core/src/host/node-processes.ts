@@ -12,6 +12,7 @@ import {
   type ProcessResult,
   errorText,
   errnoOf,
+  isShortage,
   waitFor,
 } from "../ports/index.js";
 import { runInScope, serviceOf } from "./systemd.js";
@@ -43,7 +44,6 @@ const ADVICE: Readonly<Record<string, string>> = {
   E2BIG: "arguments and environment are too long",
   ENOTDIR: "a part of the path is not a directory: correct the path",
 };
-const RETRYABLE: ReadonlySet<string> = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
 
 /** How a program is started. */
 export interface ProgramStart {
@@ -170,7 +170,7 @@ function spawnFailed(request: Pick<ProcessRequest, "command" | "cwd">, cause: un
     `cannot start ${request.command}: ${errno ? `${errno}, ` : ""}${advice}`,
     {
       cause,
-      retryable: RETRYABLE.has(errno),
+      retryable: isShortage(cause),
       details: { command: request.command, errno, cwd: request.cwd ?? "/" },
     },
   );

@@ -132,3 +132,11 @@ export function errnoOf(thrown: unknown): string | undefined {
     ? thrown.code
     : undefined;
 }
+
+const SHORTAGES: ReadonlySet<string | undefined> = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
+
+/** Whether the error, or its cause, only says that this machine lacks process ids, descriptors or memory. */
+export function isShortage(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.some(isShortage);
+  return error instanceof Error && (SHORTAGES.has(errnoOf(error)) || isShortage(error.cause));
+}

@@ -15,6 +15,8 @@ export interface NetworkInterface {
   readonly mac?: string;
   /** The size of the largest packet, in bytes. Absent: unknown. */
   readonly mtu?: number;
+  /** The index of the bridge or bond whose port this is. Absent: it is none. */
+  readonly master?: number;
 }
 
 export interface HeldAddress {
@@ -30,6 +32,8 @@ export interface HeldAddress {
   readonly duplicate?: boolean;
   /** Milliseconds until the kernel removes the address, rounded down to seconds. Absent: the address stays. */
   readonly lifetimeMs?: number;
+  /** See `AddressSpec.addsNoRoute`. */
+  readonly addsNoRoute?: boolean;
   /** Systole has added the address. Known on Linux 5.18 and later. */
   readonly owner?: "systole";
 }
@@ -43,6 +47,8 @@ export interface AddressSpec {
   readonly broadcast?: string;
   /** The kernel removes the address after this time unless it is added again. Whole seconds, in ms. Absent: the address stays. */
   readonly lifetimeMs?: number;
+  /** For IPv6: the machine has its own route to the network, to which the kernel would otherwise give the lifetime of this address. */
+  readonly addsNoRoute?: boolean;
 }
 
 /**
@@ -287,12 +293,14 @@ export interface AddressGuardView {
  * for whatever reason, unless it expects a successor. Errors are logged; no method throws or waits.
  */
 export interface AddressGuard {
-  /** Starts the guard. Called once, before all other methods. Guards of earlier daemons on this host leave their addresses to this one. */
+  /** Starts the guard, unless it is open. Called before all other methods. Guards of earlier daemons on this host leave their addresses to this one. */
   open(afterMs: number): void;
   /** Must be called before the address is added, so that the address is never without a guard. Each address may be held only once. */
   hold(address: GuardedAddress): void;
   /** Must be called after the address was removed. Has no effect for an address that is not held. */
   letGo(address: string): void;
+  /** The units of systemd that are stopped whenever the addresses are removed, and killed at `afterMs`. Replaces the last list. */
+  holdUnits?(names: readonly string[]): void;
   /** The sign of life: this daemon makes progress. */
   feed(): void;
   /**

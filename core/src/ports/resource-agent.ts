@@ -111,6 +111,8 @@ export type OperationResult =
       readonly kind: "timeout" | "not-here" | "error" | "unknown";
       /** A sentence for operators, with the output of the program if there is any. */
       readonly reason: string;
+      /** With `unknown`: this machine lacks process ids, descriptors or memory. Such a stop or reload is repeated, and leads to no fence or restart. */
+      readonly isShortage?: boolean;
     };
 
 /** Information about an operation, for agents whose work is done outside the node. */
@@ -146,6 +148,8 @@ export interface OperationOptions {
 export interface StopOptions extends OperationOptions {
   /** Another node may run the resource already, or no user reaches it: end it at once, without finishing the work of users. Absent: a normal stop. */
   readonly urgent?: boolean;
+  /** With `urgent`: another node may start the resource after this time without waiting for the stop, so kill what is left by then. Absent: it waits. */
+  readonly killAfterMs?: number;
 }
 
 /** What a service keeps on the disk of its node, as absolute paths of files and directories. */

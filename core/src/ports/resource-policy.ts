@@ -52,6 +52,8 @@ export interface GroupSpec {
   readonly copyOf?: string;
   /** Set by the policy: no harm is done if the group runs twice. Absent: it is exclusive. */
   readonly isStateless?: true;
+  /** Set by the policy: a mandatory constraint ties the group to another one. Absent: none does. */
+  readonly isBound?: true;
 }
 
 export type Failback = "on" | "off" | "legacy";
@@ -248,6 +250,8 @@ export interface AgentOrder extends Pick<
   readonly isDefaultTimeout?: boolean;
   /** For a stop: another node may run the resource already, so the stop must not wait for anything. Absent: false. */
   readonly urgent?: boolean;
+  /** For an urgent stop: see `StopOptions.killAfterMs`. */
+  readonly killAfterMs?: number | undefined;
   /** For a stop: a start follows, so a service is stopped even if other groups use it. Absent: false. */
   readonly restarts?: boolean;
   /** Of `warm`: see `OperationOptions.handover`. Absent: false. */

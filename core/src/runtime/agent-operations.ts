@@ -13,6 +13,7 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   errorText,
+  isShortage,
   waitFor,
 } from "../ports/index.js";
 import { FewAtOnce, InSlices } from "./admission.js";
@@ -353,14 +354,17 @@ async function performed(
     const result = await perform(agent, spec, order, options, signal);
     return typeof result.reason === "string" ? { ...result, reason: agentText(result.reason, spec) } : result;
   } catch (error) {
-    return { ok: false, kind: "error", reason: agentText(reasonOf(error), spec) };
+    const reason = agentText(reasonOf(error), spec);
+    return isShortage(error)
+      ? { ok: false, kind: "unknown", reason, isShortage: true }
+      : { ok: false, kind: "error", reason };
   }
 }
 
 async function perform(
   agent: ResourceAgent,
   spec: ResourceSpec,
-  { action, urgent = false, restarts = false, handover = false }: AgentOrder,
+  { action, urgent = false, killAfterMs, restarts = false, handover = false }: AgentOrder,
   options: OperationOptions,
   signal: AbortSignal,
 ): Promise<OperationResult> {
@@ -370,6 +374,7 @@ async function perform(
   const answer: unknown = await agent[action](spec, signal, {
     ...options,
     ...(action === "stop" && { urgent, ...(agent.supports.replication === true && { restarts }) }),
+    ...(killAfterMs !== undefined && { killAfterMs }),
     ...(handover && { handover }),
   });
   if (isOperationResult(answer)) return answer;

@@ -128,7 +128,11 @@ export class SelfWatch {
   private carrierOf(name: string): CarrierView["state"] {
     const known = this.interfaces.get(name);
     if (known === undefined) return "unknown";
-    return isConnected(known) ? "up" : "lost";
+    // A bond goes on with its other ports.
+    const master = [...(isConnected(known) ? [] : this.interfaces.values())].find(
+      ({ index }) => index === known.master,
+    );
+    return isConnected(master ?? known) ? "up" : "lost";
   }
 }
 

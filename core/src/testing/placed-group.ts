@@ -36,7 +36,10 @@ export class PlacedGroup {
   private readonly open: Order[] = [];
   private lastId = 0;
 
-  constructor(resources: readonly GroupMember[], init: Pick<RunnerInit, "promotable"> = {}) {
+  constructor(
+    resources: readonly GroupMember[],
+    init: Partial<Pick<RunnerInit, "promotable" | "group">> = {},
+  ) {
     for (const { name } of resources) this.services.set(name, { runs: false, promoted: false });
     const deadlines: Readonly<Record<ResourceAction, number>> = {
       start: 1,

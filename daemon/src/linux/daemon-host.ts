@@ -7,6 +7,7 @@ import type { DaemonHost } from "../node/host/daemon-host.js";
 import { openDatagramSocket } from "./datagram-socket.js";
 import { execute } from "./execute.js";
 import { type LogOptions, openLog } from "./log.js";
+import { OomScore } from "./oom-score.js";
 import { openResources, stayingOpen } from "./open-resources.js";
 import { watchByPidfd } from "./pidfd.js";
 import { posixSpawn } from "./posix-spawn.js";
@@ -18,12 +19,14 @@ import { Watchdog } from "./watchdog.js";
 /** A daemon must not fork, which blocks it. And what it needs in a failover is loaded now, because an upgrade may remove the files. Throws as `expectSupported` does. */
 export function forDaemon(machine: Machine): Machine {
   expectSupported(machine.system);
-  const own = new NodeProcesses(posixSpawn(), watchByPidfd);
+  const score = new OomScore();
+  const own = new NodeProcesses(posixSpawn(score), watchByPidfd);
   return {
     ...machine,
     processes: {
       ...machine.processes,
       run: (request, signal) => own.run(request, signal),
+      start: (...program) => score.unsparedSync(() => machine.processes.start(...program)),
       watch: (pid, ended) => own.watch(pid, ended),
     },
     sockets: { ...machine.sockets, probe, requestProblem },

@@ -40,8 +40,6 @@ export function hostPlugin(machine: Machine): Promise<never> {
       for (let next = messages.next().value; next !== undefined; next = messages.next().value)
         calls.receive(next);
     });
-  // The kernel must not spare a plugin, as it does the daemon.
-  orUndefined(() => writeFileSync("/proc/self/oom_score_adj", "0"));
   const welcome = calls.remote(0)(hostOf(machine, () => welcome.code)) as Welcome;
   process.on("uncaughtException", (error) => orUndefined(() => welcome.uncaught(error)));
   return new Promise(() => undefined);

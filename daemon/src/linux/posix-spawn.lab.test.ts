@@ -1,4 +1,5 @@
 // Tests programs that are started with `posix_spawn`: their input, output and environment, their exit status, and errors.
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, closeSync, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -90,4 +91,31 @@ it("returns the right exit code of each of a hundred programs", async () => {
   const codes = Array.from({ length: 100 }, (_, index) => index);
   const results = await Promise.all(codes.map((code) => shell(`exit ${code}`)));
   expect(results.map(({ exitCode }) => exitCode)).toEqual(codes);
+});
+
+/** Runs the script in a process of its own, in which `run` starts a program. */
+function inOwnProcess(score: string, script: string): string {
+  const built = (name: string) => JSON.stringify(new URL(`../../dist/linux/${name}.js`, import.meta.url));
+  const head = `import { posixSpawn } from ${built("posix-spawn")}; import { OomScore } from ${built("oom-score")};
+    import { NodeProcesses } from "@systole/core/node"; import fs from "node:fs";
+    const processes = new NodeProcesses(posixSpawn(${score}));
+    const run = (command, ...args) => processes.run({ command, args, input: "", timeoutMs: 9000 }, new AbortController().signal);`;
+  const words = ["--nofile=200", process.execPath, "--input-type=module", "-e", `${head}\n${script}`];
+  return execFileSync("prlimit", words, { encoding: "utf8", cwd: import.meta.dirname }).trim();
+}
+
+it("gives programs the ordinary score for a lack of memory, and keeps its own", () => {
+  // Only a privileged process may go below its first score.
+  const script = `const { stdout } = await run("cat", "/proc/self/oom_score_adj");
+    console.log(Number(stdout) - Number(fs.readFileSync("/proc/self/oom_score_adj")) > 0);`;
+  expect(inOwnProcess("new OomScore(900, 950)", script)).toBe("true");
+});
+
+it("leaks no descriptor when there are too few for its pipes", () => {
+  const script = `await run("true"); const held = [];
+    const fill = () => { let count = 0; try { for (;; count += 1) held.push(fs.openSync("/dev/null")); } catch { return count; } };
+    fill();
+    for (const one of held.splice(0, 3)) fs.closeSync(one);
+    console.log(await run("true").catch((error) => error.details.errno), fill());`;
+  expect(inOwnProcess("", script)).toBe("EMFILE 3");
 });

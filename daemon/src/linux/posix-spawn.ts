@@ -10,6 +10,7 @@ import { getSystemErrorName, promisify } from "node:util";
 import type { Leader, ProgramStart } from "@systole/core/node";
 import { Semaphore } from "@systole/core/ports";
 import { loadKoffi, type Koffi } from "./koffi.js";
+import type { OomScore } from "./oom-score.js";
 
 type Call = (...args: unknown[]) => number;
 
@@ -31,10 +32,12 @@ const starts = new Semaphore(8);
 let loaded: CLibrary | undefined;
 
 /** Returns the function that starts a program. Undefined: glibc is older than 2.29, and lacks a function. */
-export function posixSpawn(): ((start: ProgramStart) => Promise<Leader>) | undefined {
+export function posixSpawn(
+  score: Pick<OomScore, "unspared"> = { unspared: (start) => start() },
+): ((start: ProgramStart) => Promise<Leader>) | undefined {
   try {
     const library = (loaded ??= new CLibrary(loadKoffi()));
-    return (start) => starts.run(() => startProgram(library, start));
+    return (start) => starts.run(() => startProgram(library, score, start));
   } catch {
     return undefined;
   }
@@ -107,34 +110,35 @@ class CLibrary {
 /** Rejects with the system's code, e.g. `ENOENT`. */
 async function startProgram(
   library: CLibrary,
+  score: Pick<OomScore, "unspared">,
   { command, args, cwd, env, hasInput }: ProgramStart,
 ): Promise<Leader> {
   const path = await programAt(command, env["PATH"]);
   const actions = Buffer.alloc(ACTIONS_BYTES);
-  const input = hasInput ? library.pipe() : undefined;
-  const [output, errors] = [library.pipe(), library.pipe()];
-  const programEnds = [...(input === undefined ? [] : [input[0]]), output[1], errors[1]];
-  const ownEnds = [...(input === undefined ? [] : [input[1]]), output[0], errors[0]];
-  const pid = new Int32Array(1);
   library.initActions(actions);
-  try {
-    if (input === undefined) library.addOpen(actions, 0, "/dev/null", files.O_RDONLY, 0);
-    else library.addDuplicate(actions, input[0], 0);
-    library.addDuplicate(actions, output[1], 1);
-    library.addDuplicate(actions, errors[1], 2);
-    library.addDirectory(actions, cwd);
-    const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
-    const argv = [command, ...args, null];
-    const errno = await library.spawn(pid, path, actions, library.attributes, argv, [...variables, null]);
-    if (errno !== 0) throw systemError(errno, `spawn ${command}`);
-  } catch (error) {
-    for (const descriptor of ownEnds) library.close(descriptor);
-    throw error;
-  } finally {
-    library.destroyActions(actions);
-    for (const descriptor of programEnds) library.close(descriptor);
-  }
-  const program = new SpawnedProgram(pid[0] ?? 0, input?.[1], output[0], errors[0]);
+  using always = new DisposableStack();
+  using unlessStarted = new DisposableStack();
+  always.defer(() => void library.destroyActions(actions));
+  /** Connects a descriptor of the program to a new pipe, and returns the daemon's end. */
+  const pipeTo = (descriptor: 0 | 1 | 2): number => {
+    const [read, write] = library.pipe();
+    const [theirs, ours] = descriptor === 0 ? [read, write] : [write, read];
+    always.defer(() => library.close(theirs));
+    unlessStarted.defer(() => library.close(ours));
+    library.addDuplicate(actions, theirs, descriptor);
+    return ours;
+  };
+  if (!hasInput) library.addOpen(actions, 0, "/dev/null", files.O_RDONLY, 0);
+  const [input, output, errors] = [hasInput ? pipeTo(0) : undefined, pipeTo(1), pipeTo(2)];
+  library.addDirectory(actions, cwd);
+  const [pid, argv] = [new Int32Array(1), [command, ...args, null]];
+  const variables = [...Object.entries(env).map(([name, value]) => `${name}=${value}`), null];
+  const errno = await score.unspared(() =>
+    library.spawn(pid, path, actions, library.attributes, argv, variables),
+  );
+  if (errno !== 0) throw systemError(errno, `spawn ${command}`);
+  unlessStarted.move();
+  const program = new SpawnedProgram(pid[0] ?? 0, input, output, errors);
   library.running.set(program.pid, program);
   // It may have ended already.
   setImmediate(() => library.collectEnded());

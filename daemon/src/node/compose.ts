@@ -21,6 +21,7 @@ import { ClientSupervisor } from "./heartbeat/client-programs.js";
 import { HeartbeatState } from "./heartbeat/saved-state.js";
 import type { DaemonHost, MachineWatchdog } from "./host/daemon-host.js";
 import { FoundCopies } from "./host/found-copies.js";
+import { GuardedUnits } from "./host/guarded-units.js";
 import { clearLeftovers } from "./host/leftover-addresses.js";
 import { NewcomerFile } from "./reconfigure/newcomer-file.js";
 import { SuccessionFile } from "./host/succession-file.js";
@@ -117,7 +118,14 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
       succession?.configured(next);
       current = next;
     };
-    const parts = { status, reconfigure, ...hooks };
+    const units =
+      runDirectory === undefined ? undefined : new GuardedUnits(machine.files, runDirectory, cluster, named);
+    const parts = {
+      status,
+      reconfigure,
+      ...hooks,
+      guardUnits: (names: readonly string[]) => units?.set(names),
+    };
     const handle = handleOf(machine, cluster, companions, watcher, checks, parts);
     return withPlugins({ ...handle, composed: cluster.composed }, loaded, options.guard);
   } catch (error) {
@@ -236,12 +244,13 @@ function handleOf(
   companions: Companions,
   watcher: JournalWatcher,
   checks: AskedChecks,
-  { status, reconfigure, ...hooks }: Hooks & Pick<ClusterHandle, "status" | "reconfigure">,
+  { status, reconfigure, ...hooks }: Hooks & Pick<ClusterHandle, "status" | "reconfigure" | "guardUnits">,
 ): ClusterHandle {
   let leaving: Promise<unknown> | undefined;
   const done = endOf(cluster, companions);
   const problemSources: ClusterHandle["problemSources"] = new Set();
   const beforeMoves: ClusterHandle["beforeMoves"] = new Set();
+  const obstacles = new Map<string, ReadonlyMap<string, string>>();
   return {
     spans: watcher.spans,
 
@@ -249,7 +258,10 @@ function handleOf(
     problemSources,
     beforeMoves,
     ...hooks,
-    setObstacles: (reasons) => cluster.setObstacles(reasons),
+    setObstacles(reasons, feature) {
+      obstacles.set(feature, reasons);
+      cluster.setObstacles(new Map(obstacles.values().flatMap((all) => all)));
+    },
     look: (options) => (options?.onlyDisks === true ? checks.lookAtDisks() : checks.look(options?.anew)),
     request: async (request) => {
       if (request.kind === "stop") return leave(cluster, companions, beforeMoves);

@@ -94,6 +94,7 @@ export function seedMachine(changes: Partial<MachineFacts> = {}): MachineFacts {
     interfaceCalled: (name) => name,
     addressOf: () => undefined,
     isOwnAddress: () => false,
+    hasAddress: () => false,
     isDevice: (path) => path === "/dev/ttyS0",
     isVirtual: () => false,
     processors: () => 2,

@@ -15,8 +15,7 @@ Resources:
       CodeUri: ../dist-lambda
       MemorySize: 256
       Timeout: 120
-      # One instance, because it remembers which calls it has done. The node repeats a call that is refused meanwhile.
-      ReservedConcurrentExecutions: 1
+      # Do not limit the concurrency: the address must move while another call waits for a fenced instance. A call may be done twice without harm.
       Environment:
         Variables:
           SYSTOLE_KEYS: { Fn::Sub: "web=${Key}" }

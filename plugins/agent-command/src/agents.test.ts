@@ -171,10 +171,10 @@ it("notifications of one queue run in order, also those of different resources",
   expect(ended).toEqual(["other", "master", "backup"]);
 });
 
-it("a check that forbids the node is its obstacle, and one with a weight is none", async () => {
+it("a failed check is an obstacle, whether it forbids the node or has a weight", async () => {
   const parts = setUp();
   const agent = new TrackAgent(parts);
-  const resource = resourceWith({ "a.command": "false", "a.weight": "-10", "b.command": "probe" });
+  const resource = resourceWith({ "a.command": "weighed", "a.weight": "-10", "b.command": "probe" });
   let changes = 0;
   await agent.start(resource, signal);
   agent.watch(() => (changes += 1));
@@ -183,4 +183,7 @@ it("a check that forbids the node is its obstacle, and one with a weight is none
   await agent.status(resource, signal);
   expect(await agent.obstacle(resource)).toBe("the check b fails: the command ended with exit code 1");
   expect(changes).toBe(1);
+  parts.failing.add("weighed");
+  await agent.status(resource, signal);
+  expect(await agent.obstacle(resource)).toMatch(/^the check a fails/);
 });

@@ -8,6 +8,7 @@ import {
   type OperationResult,
   type Processes,
   type ProcessRequest,
+  programNotStarted,
   type ResourceSpec,
   waitFor,
   withoutSecrets,
@@ -58,7 +59,7 @@ export class Shell {
         .slice(-SHOWN_CHARACTERS);
       return { ok: false, kind: "error", reason: output === "" ? end : `${end}: ${output}` };
     } catch (error) {
-      return { ok: false, kind: "error", reason: String(error) };
+      return programNotStarted(error);
     }
   }
 
@@ -83,14 +84,15 @@ const LONGEST_FILE_STEM = 255 - ".state".length;
 
 /** One word for each started resource, in a file, so that the next daemon can adopt or stop the resource. */
 export class StateFiles {
-  /** By path: what a full disk has not taken. */
-  private readonly unwritten = new Map<string, string>();
+  /** By path: what a full or read-only disk has not taken. Undefined: the removal. */
+  private readonly unwritten = new Map<string, string | undefined>();
 
   constructor(private readonly directory: string) {}
 
   read(resource: ResourceSpec): string | undefined {
     const path = this.path(resource);
-    return this.unwritten.get(path) ?? (existsSync(path) ? readFileSync(path, "utf8") : undefined);
+    if (this.unwritten.has(path)) return this.unwritten.get(path);
+    return existsSync(path) ? readFileSync(path, "utf8") : undefined;
   }
 
   write(resource: ResourceSpec, state: string): void {
@@ -106,7 +108,11 @@ export class StateFiles {
 
   remove(resource: ResourceSpec): void {
     this.unwritten.delete(this.path(resource));
-    rmSync(this.path(resource), { force: true });
+    try {
+      rmSync(this.path(resource), { force: true });
+    } catch {
+      this.unwritten.set(this.path(resource), undefined);
+    }
   }
 
   private path({ name }: ResourceSpec): string {

@@ -6,13 +6,14 @@ import {
   type Logger,
   type NetworkLinks,
   type OperationResult,
+  programNotStarted,
   type ResourceAgent,
   type ResourceSpec,
   waitFor,
 } from "@systole/sdk";
 import { hostAndPort, httpUrl, requestProblem, statusPattern } from "@systole/sdk/node";
 import * as v from "valibot";
-import { ABORTED, type Shell, type StateFiles } from "./shell.js";
+import { ABORTED, type Failure, type Shell, type StateFiles } from "./shell.js";
 import { reportTo } from "./events.js";
 
 /** @limit Resources: Checks of one resource of `agent-command`. */
@@ -132,12 +133,12 @@ export class TrackAgent implements ResourceAgent {
 
   constructor(private readonly parts: TrackParts) {}
 
-  /** A check that forbids this node. */
+  /** A check that counts against this node. With a weight it only lowers the score, but an operator must know before the group goes there. */
   async obstacle(resource: ResourceSpec): Promise<string | undefined> {
     const checks = checksOf(resource);
     for (const [name, check] of checks.success ? checks.output : []) {
       const health = this.tracked.get(resource.name)?.health.get(name);
-      if (health === undefined || Number.isFinite(pointsOf(check, health.passes))) continue;
+      if (health === undefined || pointsOf(check, health.passes) > pointsOf(check, !health.passes)) continue;
       return health.passes
         ? `the reversed check ${name} passes`
         : `the check ${name} fails: ${health.reason}`;
@@ -290,8 +291,10 @@ export class TrackAgent implements ResourceAgent {
   ): Promise<void> {
     const { clock, log } = this.parts;
     const before = health.get(name);
-    const reason = await this.failureOf(check, signal);
-    if (signal.aborted) return;
+    const failure = await this.failureOf(check, signal).catch(programNotStarted);
+    // A check that could not run keeps its last result.
+    if (signal.aborted || (failure?.isShortage === true && before !== undefined)) return;
+    const reason = failure?.reason;
     const result = reason === undefined;
     const contrary = before === undefined || before.passes === result ? 0 : before.contrary + 1;
     const counts = contrary === 0 || contrary >= (result ? check.rise : check.fall);
@@ -304,14 +307,23 @@ export class TrackAgent implements ResourceAgent {
     else reportTo(log)("track.check-failed", { resource, check: name, reason });
   }
 
-  private async failureOf(check: Check, signal: AbortSignal): Promise<string | undefined> {
-    const { shell, links, clock } = this.parts;
+  private async failureOf(
+    check: Check,
+    signal: AbortSignal,
+  ): Promise<Pick<Failure, "reason" | "isShortage"> | undefined> {
+    const { command, timeout, interval } = check;
+    const timeoutMs = (timeout ?? interval) * 1000;
+    if (command !== undefined) return this.parts.shell.run(command, signal, { timeoutMs });
+    const reason = await this.problemOf(check, timeoutMs, signal);
+    return reason === undefined ? undefined : { reason };
+  }
+
+  private async problemOf(check: Check, timeoutMs: number, signal: AbortSignal): Promise<string | undefined> {
+    const { links, clock } = this.parts;
     const { http, tcp, "expect-status": expectStatus = "", "expect-body": expectBody = "" } = check;
-    const timeoutMs = (check.timeout ?? check.interval) * 1000;
     if (http !== undefined)
       return requestProblem({ http, expectStatus, expectBody }, timeoutMs, clock, signal);
     if (tcp !== undefined) return requestProblem({ tcp }, timeoutMs, clock, signal);
-    if (check.interface === undefined) return (await shell.run(check.command, signal, { timeoutMs }))?.reason;
     const found = (await links.list()).find(({ name }) => name === check.interface);
     return found?.up === true && found.running ? undefined : `${check.interface} has no link`;
   }

@@ -1,7 +1,5 @@
 // Tests, starts, reloads, renews and ends one HAProxy. The agent decides when. Each step returns its failure, or undefined.
-import { once } from "node:events";
-import { constants, mkdir, open, readFile } from "node:fs/promises";
-import { connect, type Socket } from "node:net";
+import { mkdir, readFile } from "node:fs/promises";
 import {
   type Clock,
   endingOf,
@@ -21,8 +19,10 @@ import {
   serviceOf,
   type SystemdUnits,
 } from "@systole/sdk/node";
-import { ownPath, type Proxy, statsSockets, valuesOf } from "./proxy.js";
-import { pidsOf, processesOf, type Running, survey, type Survey } from "./survey.js";
+import { answerTo, connected, frontendsAt } from "./command-socket.js";
+import { valuesOf } from "./configuration.js";
+import { ownPath, type Proxy, statsSockets } from "./proxy.js";
+import { listenersOf, pidsOf, processesOf, type Running, survey, type Survey } from "./survey.js";
 
 type Outcome = Promise<FailedOperation | undefined>;
 
@@ -40,9 +40,6 @@ const KILLED_WITHIN_MS = 2000;
 /** How long the old worker of a renewal only adds `Connection: close` to its answers. Then it closes connections that are still idle. */
 const BUSY_FOR_MS = 1000;
 const MAX_REASON_CHARACTERS = 1000;
-const MAX_ANSWER_CHARACTERS = 4_194_304;
-/** Names a file without opening it. */
-const O_PATH = 0o10000000;
 const NEVER = new AbortController().signal;
 
 const ABORTED: FailedOperation = {
@@ -72,10 +69,14 @@ export class Control {
     return isSame && options.slice(2).every((option) => args.includes(option)) ? UNIT : undefined;
   }
 
-  /** Runs `haproxy -c`, which needs none of the addresses in the configuration. */
+  /** Runs `haproxy -c`, which needs none of the addresses in the configuration. Some sections and options are valid only with a master. */
   async test(proxy: Proxy, signal: AbortSignal): Outcome {
     if (proxy.problems.length > 0) return { ok: false, kind: "not-here", reason: proxy.problems.join("; ") };
-    const refusal = await this.run(proxy, [...proxy.asUser, proxy.binary, "-c", ...proxy.options], signal);
+    const refusal = await this.run(
+      proxy,
+      [...proxy.asUser, proxy.binary, "-W", "-c", ...proxy.options],
+      signal,
+    );
     return refusal?.kind === "error" ? { ...refusal, kind: "not-here" } : refusal;
   }
 
@@ -100,11 +101,14 @@ export class Control {
   async reload(proxy: Proxy, before: Running, signal: AbortSignal): Outcome {
     const refusal = await this.test(proxy, signal);
     if (refusal !== undefined) return refusal;
-    if (before.master !== undefined) send(before.master, "SIGUSR2");
-    const failure = before.master
-      ? undefined
-      : await this.launch(proxy, ["-sf", `${before.worker.pid}`], signal);
-    return failure ?? this.newWorker(proxy, before, signal);
+    const { master, worker } = before;
+    const sockets = await listenersOf(worker);
+    const failure = await (master === undefined
+      ? this.launch(proxy, ["-sf", `${worker.pid}`], signal)
+      : reloadMaster(master, signal));
+    // A new worker may have some ports while it still waits for another. The old one closes its own only when the new one has all.
+    const hasRetired = async (): Promise<boolean> => !(await listenersOf(worker)).isSupersetOf(sockets);
+    return failure ?? this.newWorker(proxy, before, signal, hasRetired);
   }
 
   /**
@@ -196,9 +200,10 @@ export class Control {
     for (const path of proxy.directories) await mkdir(path, { recursive: true });
     const addition = ownPath(proxy, "cfg");
     const socket = `stats socket "${ownPath(proxy, "sock")}" mode 600 level admin expose-fd listeners`;
-    // On a full disk HAProxy starts without the agent's command socket.
+    const master = options.includes("-S") ? [] : ["-S", `${ownPath(proxy, "cli")},mode,600`];
+    // On a full disk HAProxy starts without the agent's command sockets.
     const own = await replaceFile(addition, `global\n  ${socket}\n`, { mode: 0o644, durable: false }).then(
-      () => ["-f", addition],
+      () => ["-f", addition, ...master],
       () => [],
     );
     return this.run(
@@ -211,11 +216,16 @@ export class Control {
     );
   }
 
-  private async newWorker(proxy: Proxy, before: Running | undefined, signal: AbortSignal): Outcome {
+  private async newWorker(
+    proxy: Proxy,
+    before: Running | undefined,
+    signal: AbortSignal,
+    isDone = async (): Promise<boolean> => true,
+  ): Outcome {
     const untilMs = this.clock.nowMs() + LISTENS_WITHIN_MS;
     for (;;) {
       const now = await survey(proxy);
-      if (isReplaced(now, before)) return undefined;
+      if (isReplaced(now, before) && (await isDone())) return undefined;
       if (signal.aborted) return ABORTED;
       if (now.state === "stopped") return failed("HAProxy ended right after its start: see its log");
       if (this.clock.nowMs() > untilMs) return failed("no new worker of HAProxy listens: see its log");
@@ -232,12 +242,32 @@ export class Control {
     const run = await runAgentProgram(this.processes, { command, args, env: environment, ...scope }, signal);
     if (!run.ran) return run.answer;
     if (run.result.exitCode === 0) return undefined;
-    const lines = `${run.result.stderr}\n${run.result.stdout}`.trim().split("\n");
-    // The first alert names the cause.
-    const alerts = lines.flatMap((line) => /^\[ALERT\][^:]*: (.*)/.exec(line)?.[1] ?? []);
-    const words = (alerts.length > 0 ? alerts : lines).join(" | ").slice(0, MAX_REASON_CHARACTERS);
-    return failed(`haproxy ${endingOf(run.result)}: ${words}`);
+    return failed(
+      `haproxy ${endingOf(run.result)}: ${causeIn(`${run.result.stderr}\n${run.result.stdout}`)}`,
+    );
   }
+}
+
+/** The first alert names the cause. */
+function causeIn(output: string): string {
+  const lines = output.trim().split("\n");
+  const alerts = lines.flatMap((line) => /^\[ALERT\][^:]*: (.*)/.exec(line)?.[1] ?? []);
+  return (alerts.length > 0 ? alerts : lines).join(" | ").slice(0, MAX_REASON_CHARACTERS);
+}
+
+/** Returns when the master has loaded its files or refused them. One without a command socket gets a signal, and tells nothing. */
+async function reloadMaster(master: RunningProcess, signal: AbortSignal): Outcome {
+  const paths = valuesOf(master.args, "-S").map((address) => /^(?:unix@)?(\/[^,]*)/.exec(address)?.[1]);
+  const path = paths.find((one) => one !== undefined);
+  const ask = async (command: string): Promise<string | undefined> =>
+    path && answerTo(command, path, signal).catch(() => undefined);
+  const answer = await ask("reload");
+  if (signal.aborted) return ABORTED;
+  if (answer === undefined) return void send(master, "SIGUSR2");
+  if (answer.startsWith("Success=0")) return failed(`HAProxy kept its old configuration: ${causeIn(answer)}`);
+  // Before 2.7 the result is only in the list of processes.
+  const isRefused = answer === "" && /\[failed: [1-9]/.test((await ask("show proc")) ?? "");
+  return isRefused ? failed("HAProxy kept its old configuration: see its log") : undefined;
 }
 
 function isReplaced(now: Survey, before: Running | undefined): boolean {
@@ -267,30 +297,7 @@ function send(target: RunningProcess, signal: NodeJS.Signals): void {
 async function removeFiles(proxy: Proxy): Promise<void> {
   const pid = await readNote(proxy.pidFile);
   const command = await readFile(`/proc/${Number(pid)}/cmdline`, "utf8").catch(() => "");
-  const own = (["cfg", "sock"] as const).map((kind) => ownPath(proxy, kind));
+  const own = (["cfg", "sock", "cli"] as const).map((kind) => ownPath(proxy, kind));
   const isStale = /^\d+\s*$/.test(pid) && !command.includes("haproxy");
   for (const path of isStale ? [proxy.pidFile, ...own] : own) await removeNote(path);
-}
-
-/** Follows no link, because the directory of the socket may belong to HAProxy's account, as /run/haproxy does. */
-async function connected(path: string, signal: AbortSignal): Promise<Socket> {
-  const file = await open(path, O_PATH | constants.O_NOFOLLOW);
-  try {
-    if (!(await file.stat()).isSocket()) throw new Error(`${path} is not a socket; restart HAProxy`);
-    // With a signal that is already aborted, Node.js reports an error and connects all the same.
-    signal.throwIfAborted();
-    const socket = connect({ path: `/proc/self/fd/${file.fd}`, signal }).on("error", () => undefined);
-    await once(socket, "connect");
-    return socket;
-  } finally {
-    await file.close();
-  }
-}
-
-async function frontendsAt(path: string, signal: AbortSignal): Promise<readonly string[]> {
-  const socket = await connected(path, signal);
-  socket.write("show stat -1 1 -1\n");
-  let table = "";
-  for await (const chunk of socket) if ((table += String(chunk)).length > MAX_ANSWER_CHARACTERS) break;
-  return table.split("\n").flatMap((line) => /^([\w.:-]+),FRONTEND,/.exec(line)?.[1] ?? []);
 }

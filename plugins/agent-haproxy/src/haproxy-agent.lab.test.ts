@@ -143,6 +143,21 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
     expect((await readdir(directory)).filter((name) => name.startsWith("pid"))).toEqual([]);
   });
 
+  test("a reload that cannot open a new port is refused, and the next one succeeds", async () => {
+    await agent.start(resource, signal);
+    await configure("two");
+    await writeFile(config, `listen more\n bind 127.0.0.1:${(backend.address() as AddressInfo).port}\n`, {
+      flag: "a",
+    });
+    const reason = expect.stringContaining("kept its old configuration");
+    expect([await agent.reload(resource, signal), await page()]).toMatchObject([
+      { ok: false, reason },
+      "one",
+    ]);
+    await configure("three");
+    expect([await agent.reload(resource, signal), await page()]).toEqual([RUNNING, "three"]);
+  });
+
   test("has not failed while each look finds another state", async () => {
     await agent.start(resource, signal);
     const [master, clock] = [await pid(), new NodeClock()];

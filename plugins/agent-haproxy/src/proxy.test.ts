@@ -36,7 +36,7 @@ it("keeps its addition to the configuration out of a directory that others can w
   expect(await additionBeside("/tmp/h.pid")).toMatch(/^\/run\/haproxy-\w+\.systole\.cfg$/);
 });
 
-it("tests the configuration as the user of the unit", async () => {
+it("tests the configuration as the user of the unit, and with a master", async () => {
   const resource = { name: "haproxy", args: [], parameters: { binpath: "/opt/haproxy" } };
   const proxy = await proxyOf(resource, { ...unit, asUser: ["as", "shop"] }, "/dev/null");
   let words: readonly string[] = [];
@@ -46,7 +46,7 @@ it("tests the configuration as the user of the unit", async () => {
   };
   const control = new Control({ run } as Processes, new NodeClock(), {} as SystemdUnits);
   await control.test({ ...proxy, problems: [] }, new AbortController().signal);
-  expect(words.slice(0, 4)).toEqual(["as", "shop", "/opt/haproxy", "-c"]);
+  expect(words.slice(0, 5)).toEqual(["as", "shop", "/opt/haproxy", "-W", "-c"]);
 });
 
 it("follows no link in the place of a command socket", async () => {

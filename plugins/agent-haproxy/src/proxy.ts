@@ -2,24 +2,25 @@
 // stands for the unit.
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { readdir } from "node:fs/promises";
-import { dirname, isAbsolute, join, resolve } from "node:path";
+import { dirname, isAbsolute, join } from "node:path";
 import type { AgentParameter, ResourceSpec } from "@systole/sdk";
+import { type ProxySetup, samePath, type UnitInvocation, writersOf } from "@systole/sdk/node";
 import {
-  type ProxySetup,
-  readRegularFile,
-  samePath,
-  type UnitInvocation,
-  writersOf,
-} from "@systole/sdk/node";
+  filesAt,
+  filesNamedIn,
+  type Lines,
+  linesOf,
+  settingOf,
+  textOf,
+  valuesOf,
+  wordsOf,
+} from "./configuration.js";
 
 export const DEFAULTS_FILE = "/etc/default/haproxy";
 const CONFIG_FILE = "/etc/haproxy/haproxy.cfg";
 const PID_FILE = "/run/haproxy.pid";
 /** Searched after those in PATH. */
 const DIRECTORIES = ["/usr/sbin", "/usr/local/sbin", "/usr/bin", "/usr/local/bin"];
-const MAX_FILES = 10_000;
-const MAX_FILE_BYTES = 16_777_216;
 
 export const PARAMETERS: readonly AgentParameter[] = [
   ["configfile", "absolute path", "The configuration file, or a directory of *.cfg files."],
@@ -39,11 +40,10 @@ export interface Proxy extends ProxySetup {
   /** The words before a test, which runs Lua scripts and so must not have more rights than the unit. */
   readonly asUser: readonly string[];
   readonly pidFile: string;
-  /** The beginning of the paths of the agent's addition to the configuration, and of its command socket. */
+  /** The beginning of the paths of the agent's addition to the configuration, and of the command sockets of worker and master. */
   readonly ownStem: string;
-  /** The words of each line of the configuration. */
-  readonly lines: readonly (readonly string[])[];
-  /** The configuration, and the certificates, maps, lists, scripts and pages that it names. */
+  readonly lines: Lines;
+  /** The configuration, and the certificates, keys, revocations, maps, lists, scripts and pages that it names. */
   readonly files: readonly string[];
   /** Why it cannot be started. Stop and status work all the same. */
   readonly problems: readonly string[];
@@ -65,7 +65,7 @@ export async function proxyOf(
     (usual.isOfUnit && extra.every((word) => unit.command.includes(word)));
   const options = ["-f", ...wordsOf(config), ...(isUsual && addsNothing ? usual.extra : extra)];
   const sources = await filesAt(valuesOf(options, "-f"), /^[^.].*\.cfg$/);
-  const lines = (await Promise.all(sources.map(textOf))).flatMap((text) => text.split("\n").map(wordsOf));
+  const lines = await linesOf(sources);
   const ownPidFile = settingOf(lines, "pidfile") ?? `/run/haproxy-${sha256(config).slice(0, 8)}.pid`;
   if (!existsSync(binary))
     problems.push(`there is no ${binary}: install HAProxy, or name its binary with the parameter binpath`);
@@ -86,7 +86,7 @@ export async function proxyOf(
     directories: [pidFile, ...statsSockets({ lines })].map((path) => dirname(path)),
     lines,
     listensOn: lines.flatMap(([keyword, addresses = ""]) => (keyword === "bind" ? addresses.split(",") : [])),
-    files: [...new Set([...sources, ...(await filesAt(namedPaths(lines), /^[^.]/))])],
+    files: [...new Set([...sources, ...(await filesNamedIn(lines, dirname(CONFIG_FILE)))])],
     reloadsOnChange: given["reload"] === "on-change",
     hasHealthChecks: lines.some((words) => words.includes("check")),
     problems,
@@ -120,7 +120,7 @@ function usualBy(environment: Proxy["environment"]): Usual {
   return { isOfUnit: false, config, extra: wordsOf(extra), environment, pidFile };
 }
 
-export function ownPath({ ownStem }: Proxy, kind: "cfg" | "sock"): string {
+export function ownPath({ ownStem }: Proxy, kind: "cfg" | "sock" | "cli"): string {
   return `${ownStem}.systole.${kind}`;
 }
 
@@ -131,11 +131,6 @@ export function statsSockets({ lines }: Pick<Proxy, "lines">, level?: "admin"): 
     .filter((words) => level === undefined || valuesOf(words, "level").includes(level))
     .map(([, , address = ""]) => address.replace(/^unix@/, ""))
     .filter((path) => isAbsolute(path));
-}
-
-/** The word after each occurrence of `option`. */
-export function valuesOf(words: readonly string[], option: string): readonly string[] {
-  return words.filter((_, index) => words[index - 1] === option);
 }
 
 /** Arguments are `NAME=VALUE`; the first may be the configuration file. */
@@ -165,41 +160,6 @@ function variablesIn(text: string): Readonly<Record<string, string>> {
     return name === undefined ? [] : [[name, wordsOf(value).join(" ")] as const];
   });
   return Object.fromEntries(entries);
-}
-
-/** Splits a line at blanks, without its comment and its quotation marks. */
-function wordsOf(line: string): readonly string[] {
-  const [code = ""] = line.split(/(?:^|\s)#/, 1);
-  return code.split(/["'\s]+/).filter((word) => word !== "");
-}
-
-function settingOf(lines: Proxy["lines"], keyword: string): string | undefined {
-  return lines.find(([first]) => first === keyword)?.[1];
-}
-
-function namedPaths(lines: Proxy["lines"]): readonly string[] {
-  const certificates = settingOf(lines, "crt-base") ?? dirname(CONFIG_FILE);
-  return lines.flatMap((words) => [
-    ...valuesOf(words, "crt").map((path) => resolve(certificates, path)),
-    ...["crt-list", "lua-load", "-f"].flatMap((keyword) => valuesOf(words, keyword)),
-    ...(words[0] === "errorfile" ? words.slice(2) : []),
-    ...words.flatMap((word) => /\bmap\w{0,12}\((\/[^,)]{1,4096})/.exec(word)?.[1] ?? []),
-  ]);
-}
-
-/** A directory stands for its files with a matching name. Paths that do not exist are left out; HAProxy itself reports them. */
-async function filesAt(paths: readonly string[], names: RegExp): Promise<readonly string[]> {
-  const lists = [...new Set(paths)].slice(0, MAX_FILES).map(async (path) => {
-    const inside = await readdir(path).catch(() => undefined);
-    if (inside === undefined) return existsSync(path) ? [path] : [];
-    return inside.flatMap((name) => (names.test(name) ? join(path, name) : [])).toSorted();
-  });
-  return (await Promise.all(lists)).flat().slice(0, MAX_FILES);
-}
-
-/** Empty for a file that is missing, too large, or no regular file. */
-async function textOf(path: string): Promise<string> {
-  return (await readRegularFile(path, MAX_FILE_BYTES)) ?? "";
 }
 
 function installedBinary(): string {

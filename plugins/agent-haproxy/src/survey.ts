@@ -9,7 +9,8 @@ import {
   samePath,
   socketInodesOf,
 } from "@systole/sdk/node";
-import { type Proxy, valuesOf } from "./proxy.js";
+import { valuesOf } from "./configuration.js";
+import type { Proxy } from "./proxy.js";
 
 const EXEC_POLL_MS = 5;
 const EXEC_LOOKS = 100;
@@ -53,6 +54,12 @@ export async function survey(proxy: Proxy): Promise<Survey> {
     return { processes, state: "running", pid: (master ?? worker).pid, worker, master };
   const reason = `the processes ${pidsOf(frozen)} of HAProxy are stopped by a signal (SIGSTOP)`;
   return { processes, state: "failed", reason };
+}
+
+/** The inodes of the sockets on which the process listens. */
+export async function listenersOf({ pid }: RunningProcess): Promise<ReadonlySet<string>> {
+  const listening = new Set((await openSockets(true)).map(({ inode }) => inode));
+  return listening.intersection(socketInodesOf(pid) ?? new Set());
 }
 
 export function pidsOf(processes: readonly RunningProcess[]): string {

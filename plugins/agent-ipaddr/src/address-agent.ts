@@ -9,6 +9,7 @@ import {
   type Network,
   type OperationOptions,
   type OperationResult,
+  programNotStarted,
   type ResourceAgent,
   type ResourceSpec,
   type ResourceState,
@@ -380,10 +381,13 @@ export class AddressAgent implements ResourceAgent {
     if (!wanted.ok) return [];
     const host = await lookAtHost(this.#network);
     // The route to an address of this node leads to loopback.
-    const [held] = findAddress(wanted.value, host).here;
-    const placement = await this.#place(wanted.value, host, held);
+    const { here, isOnLoopback } = findAddress(wanted.value, host);
+    const placement = await this.#place(wanted.value, host, here[0]);
     if (!placement.ok || !placement.link.up) return [];
-    if (placement.link.loopback) return [`a planned move cuts open connections, because ${ON_LOOPBACK}`];
+    if (placement.link.loopback || isOnLoopback)
+      return [
+        `a planned move cuts open connections, because ${isOnLoopback ? ALSO_ON_LOOPBACK : ON_LOOPBACK}`,
+      ];
     const obstacle = await this.#network.handover?.obstacle(placement.spec);
     return obstacle === undefined
       ? []
@@ -426,12 +430,10 @@ export class AddressAgent implements ResourceAgent {
   /** Where the address is `held`, or else where it belongs. */
   async #place(wanted: WantedAddress, host: HostView, held?: AddressSpec): Promise<Placement> {
     if (held !== undefined) return placeOf(held, host);
-    const complete = wanted.interface !== undefined && wanted.prefixLength !== undefined;
-    return placeAddress(
-      wanted,
-      host,
-      complete ? undefined : await this.#network.links.routeTo(wanted.address),
-    );
+    const needsRoute =
+      wanted.family === 6 || wanted.interface === undefined || wanted.prefixLength === undefined;
+    const route = needsRoute ? await this.#network.links.routeTo(wanted.address) : undefined;
+    return placeAddress(wanted, host, route, this.#keeper.isOfCluster);
   }
 
   /** A failed announcement does not make the start fail: the address is usable, and removing it would be worse. */
@@ -488,7 +490,7 @@ async function answering(operation: () => Promise<OperationResult>): Promise<Ope
   try {
     return await operation();
   } catch (error) {
-    return failed(isInterfaceMissing(error) ? "not-here" : "error", errorText(error));
+    return isInterfaceMissing(error) ? failed("not-here", errorText(error)) : programNotStarted(error);
   }
 }
 

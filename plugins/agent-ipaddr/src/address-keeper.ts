@@ -15,7 +15,8 @@ import {
   type Token,
   durationText,
 } from "@systole/sdk";
-import { entriesOf, heldAddresses } from "./address-placement.js";
+import { entriesOf, fittingPrefixLength, heldAddresses } from "./address-placement.js";
+import { broadcastOf } from "./address-text.js";
 import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
 import { ContestedAddress } from "./contested-address.js";
 import { aheadOfOwnAddresses, judgeLink, judgeLoss } from "./host-changes.js";
@@ -28,6 +29,8 @@ export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper"
 interface Kept extends Leased {
   readonly contested: ContestedAddress;
   readonly takenAtMs: number;
+  /** See `GuardedAddress`. */
+  readonly hasRules: boolean;
   lossesMs: readonly number[];
   /** Its removal was reported, and has not been dealt with. */
   isMissing: boolean;
@@ -111,6 +114,7 @@ export class AddressKeeper implements Startable {
       renewedMs: this.#init.clock.nowMs(),
       change: undefined,
       takenAtMs: this.#init.clock.nowMs(),
+      hasRules,
       lossesMs: [],
       isMissing: false,
       isYielding: false,
@@ -183,6 +187,9 @@ export class AddressKeeper implements Startable {
     this.#silence.guard?.letGo(address);
     this.#present.like(address).delete(address);
   }
+
+  readonly isOfCluster = ({ address, owner }: HeldAddress): boolean =>
+    owner === "systole" || this.#present.like(address).has(address);
 
   placeOf(address: string): AddressSpec | undefined {
     return this.#kept.get(address)?.spec;
@@ -332,7 +339,7 @@ export class AddressKeeper implements Startable {
     if (event.kind === "link") return this.#linkChanged(event.interface);
     const { family, owner, prefixLength, interface: name } = event.held;
     if (family === 4 && owner === undefined && this.#links.has(name) && !this.#isOrderDue)
-      this.#putBehindOwnAddresses().catch(() => undefined);
+      this.#fitToOwnAddresses().catch(() => undefined);
     if (event.change === "added") return;
     const kept = this.#kept.get(scopedAddress(event.held));
     if (kept === undefined || kept.givenUp !== undefined) return;
@@ -405,21 +412,28 @@ export class AddressKeeper implements Startable {
     this.#init.log.info("address.interface-back", { ...whereOf(kept), result });
   }
 
-  /** Adds the cluster's addresses again where they have come before the machine's own, as when a DHCP client has replaced that. */
-  async #putBehindOwnAddresses(): Promise<void> {
+  /** Adds the cluster's addresses again where they have come before the machine's own, as when a DHCP client has replaced that, or changed its mask. */
+  async #fitToOwnAddresses(): Promise<void> {
     const { network, log } = this.#init;
-    const isOfCluster = ({ address }: HeldAddress): boolean => this.#present.like(address).has(address);
+    const { isOfCluster } = this;
     this.#isOrderDue = true;
     const all = await heldAddresses(network).finally(() => (this.#isOrderDue = false));
-    for (const { address } of aheadOfOwnAddresses(all, isOfCluster)) {
+    const ahead = new Set(aheadOfOwnAddresses(all, isOfCluster).map(({ address }) => address));
+    const own = all.filter((held) => !isOfCluster(held));
+    for (const [address, one] of [...this.#kept, ...this.#silent]) {
       const kept = this.#kept.get(address);
-      const one = kept ?? this.#silent.get(address);
-      if (one === undefined || this.#reordered.has(one)) continue;
+      const prefixLength = fittingPrefixLength(one.spec, own, isOfCluster);
+      if (this.#reordered.has(one) || (!ahead.has(address) && prefixLength === one.spec.prefixLength))
+        continue;
       this.#reordered.add(one);
       this.#changeNext(one, async () => {
         try {
           if (kept?.givenUp !== undefined || !this.#silence.isOwnerForPeers()) return;
-          await network.addresses.remove(one.spec);
+          const before = one.spec;
+          one.spec = withPrefixLength(before, prefixLength);
+          await network.addresses.remove(before);
+          this.#silence.guard?.letGo(address);
+          this.#silence.guard?.hold({ ...one.spec, hasRules: kept?.hasRules ?? true, silent: !kept });
           await network.addresses.add(one.spec);
         } finally {
           this.#reordered.delete(one);
@@ -474,6 +488,14 @@ export class AddressKeeper implements Startable {
   #hasLapsed(kept: Kept): boolean {
     return this.#init.clock.nowMs() >= endOf(kept) - ADDRESS_LIMITS.earlyExpiryMs;
   }
+}
+
+/** A broadcast address that the operator has written stays. */
+function withPrefixLength(spec: AddressSpec, prefixLength: number): AddressSpec {
+  const { broadcast: before, ...others } = spec;
+  const isDerived = before === broadcastOf(spec.address, spec.prefixLength);
+  const broadcast = isDerived ? broadcastOf(spec.address, prefixLength) : before;
+  return { ...others, prefixLength, ...(broadcast !== undefined && { broadcast }) };
 }
 
 function whereOf({ spec }: Leased): { readonly address: string; readonly interface: string } {

@@ -75,8 +75,19 @@ export type Placement =
   | { readonly ok: true; readonly spec: AddressSpec; readonly link: NetworkInterface }
   | { readonly ok: false; readonly reason: string };
 
-/** Completes the interface and prefix length that the configuration leaves open, from the route to the address. */
-export function placeAddress(wanted: WantedAddress, host: HostView, route: Route | undefined): Placement {
+/** Whether the cluster has added the address. Older kernels keep no owner. */
+export type IsOfCluster = (held: HeldAddress) => boolean;
+
+/**
+ * Completes the interface and prefix length that the configuration leaves open, from the route to the address. In a network of the machine the address
+ * adds no route: with IPv4 it gets the machine's prefix length, and with IPv6 it says so.
+ */
+export function placeAddress(
+  wanted: WantedAddress,
+  host: HostView,
+  route: Route | undefined,
+  isOfCluster: IsOfCluster = ({ owner }) => owner === "systole",
+): Placement {
   const onLink = route?.onLinkPrefixLength === undefined ? undefined : route;
   const name = wanted.interface ?? onLink?.interface;
   if (name === undefined) {
@@ -89,13 +100,19 @@ export function placeAddress(wanted: WantedAddress, host: HostView, route: Route
   if (link === undefined)
     return { ok: false, reason: `this node has no interface ${name}; check its name with \`ip link\`` };
   const routed = onLink?.interface === name ? onLink.onLinkPrefixLength : undefined;
-  const prefixLength = wanted.prefixLength ?? routed;
-  if (prefixLength === undefined) {
+  const written = wanted.prefixLength ?? routed;
+  if (written === undefined) {
     return {
       ok: false,
       reason: `interface ${name} is not in the network of ${wanted.address}; write the prefix length, such as ${wanted.address}/24/${name}`,
     };
   }
+  const place = { address: wanted.address, prefixLength: written, interface: name };
+  const prefixLength = fittingPrefixLength(place, host.addresses, isOfCluster);
+  const isRouted = (): boolean =>
+    networksOf(place, host.addresses, (one) => !isOfCluster(one)).length > 0 ||
+    // As from a router's advertisement. The route of another cluster address would leave with that one.
+    (routed !== undefined && networksOf(place, host.addresses, (one) => !one.addsNoRoute).length === 0);
   const broadcast =
     wanted.broadcast ??
     (wanted.family === 4 && !link.loopback ? broadcastOf(wanted.address, prefixLength) : undefined);
@@ -108,8 +125,42 @@ export function placeAddress(wanted: WantedAddress, host: HostView, route: Route
       interface: name,
       ...(wanted.label !== undefined && { label: wanted.label }),
       ...(broadcast !== undefined && { broadcast }),
+      ...(wanted.family === 6 && isRouted() && { addsNoRoute: true }),
     },
   };
+}
+
+type Place = Pick<AddressSpec, "address" | "prefixLength" | "interface">;
+
+/** With another length than the machine's own address, an IPv4 address would bring its own route, and be the source of the machine's packets. */
+export function fittingPrefixLength(
+  place: Place,
+  all: readonly HeldAddress[],
+  isOfCluster: IsOfCluster,
+): number {
+  if (place.address.includes(":") || place.prefixLength === 32) return place.prefixLength;
+  const lengths = networksOf(place, all, (one) => !isOfCluster(one)).map((one) => one.prefixLength);
+  return lengths.length === 0 || lengths.includes(place.prefixLength)
+    ? place.prefixLength
+    : Math.max(...lengths);
+}
+
+/** The other addresses of the interface whose networks contain this one. */
+function networksOf(
+  place: Place,
+  all: readonly HeldAddress[],
+  counts: (held: HeldAddress) => boolean,
+): readonly HeldAddress[] {
+  const family = place.address.includes(":") ? 6 : 4;
+  const isBeside = (one: HeldAddress): boolean =>
+    one.family === family && one.interface === place.interface && one.address !== place.address;
+  return all.filter((one) => isBeside(one) && counts(one) && contains(one, place.address));
+}
+
+function contains({ address, prefixLength, family }: HeldAddress, other: string): boolean {
+  const subnet = new BlockList();
+  subnet.addSubnet(address, prefixLength, `ipv${family}`);
+  return subnet.check(other, `ipv${family}`);
 }
 
 /**
@@ -118,15 +169,12 @@ export function placeAddress(wanted: WantedAddress, host: HostView, route: Route
  */
 export function isOfMachine(held: HeldAddress, all: readonly HeldAddress[]): boolean {
   if (held.owner === "systole" || held.label !== undefined) return false;
-  const type = held.family === 4 ? "ipv4" : "ipv6";
-  const subnet = new BlockList();
-  subnet.addSubnet(held.address, held.prefixLength, type);
   return !all.some(
     ({ address, interface: name, family }) =>
       address !== held.address &&
       name === held.interface &&
       family === held.family &&
-      subnet.check(address, type),
+      contains(held, address),
   );
 }
 
@@ -142,6 +190,7 @@ export function specOf({
   interface: name,
   label,
   broadcast,
+  addsNoRoute,
 }: AddressSpec): AddressSpec {
   return {
     address,
@@ -149,6 +198,7 @@ export function specOf({
     interface: name,
     ...(label !== undefined && { label }),
     ...(broadcast !== undefined && { broadcast }),
+    ...(addsNoRoute === true && { addsNoRoute }),
   };
 }
 

@@ -1,7 +1,7 @@
 // Runs init scripts. Under systemd most of them only call `systemctl`, and such a script is run as the unit that it stands for.
 import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import type { AgentAction, OperationResult, ResourceAgent, ResourceSpec } from "@systole/sdk";
+import type { AgentAction, OperationResult, ResourceAgent, ResourceSpec, StopOptions } from "@systole/sdk";
 import { hasSystemd, type SystemdUnits } from "@systole/sdk/node";
 import type { ScriptAgent } from "./script-agent.js";
 
@@ -28,9 +28,9 @@ export class InitAgent implements ResourceAgent {
       : started;
   }
 
-  async stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+  async stop(resource: ResourceSpec, signal: AbortSignal, options?: StopOptions): Promise<OperationResult> {
     const unit = await this.unit(resource, signal);
-    return unit === undefined ? this.scripts.stop(resource, signal) : this.units.stop(unit, signal);
+    return unit === undefined ? this.scripts.stop(resource, signal) : this.units.stop(unit, signal, options);
   }
 
   async status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {

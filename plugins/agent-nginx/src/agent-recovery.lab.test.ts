@@ -1,4 +1,5 @@
 // Tests an nginx whose master was killed, and that processes of another nginx are ignored.
+import { writeFile } from "node:fs/promises";
 import { NodeClock, NodeProcesses } from "@systole/core/node";
 import { describe, expect, test } from "vitest";
 import {
@@ -73,4 +74,18 @@ describe.runIf(mayUnshare && mayUseNginx)("in another network namespace", () => 
     expect(await page(fixture.site.port)).toBeUndefined();
     expect(await nginxOf(fixture.site.directory)).toEqual(expect.arrayContaining(elsewhere));
   });
+});
+
+test.runIf(mayUseNginx)("workers that hold only a socket of UDP are found without their master", async () => {
+  const modules = "load_module /usr/lib/nginx/modules/ngx_stream_module.so;";
+  const stream = `stream { server { listen 127.0.0.1:${fixture.site.port} udp; return hello; } }`;
+  await writeFile(
+    fixture.site.file,
+    `${modules} pid ${fixture.site.pidFile}; error_log /dev/null; events {} ${stream}`,
+  );
+  expect([await start(), await status()]).toEqual([running, running]);
+  await orphanWorkers();
+  expect(await status()).toEqual(failedBecause("hold its sockets"));
+  expect(await stop()).toEqual(stopped);
+  expect(await nginxOf(fixture.site.directory)).toEqual([]);
 });

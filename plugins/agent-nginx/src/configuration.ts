@@ -20,9 +20,9 @@ export interface NginxBuild {
 export interface NginxConfiguration {
   readonly file: string;
   readonly pidFile: string;
-  /** TCP and unix sockets, each once. */
+  /** Each socket once. */
   readonly listens: readonly Listen[];
-  /** The address of each `listen`, as it is written, also of UDP. */
+  /** The address of each `listen`, as it is written. */
   readonly addresses: readonly string[];
   /** False if the configuration contains `daemon off`. */
   readonly daemon: boolean;
@@ -44,7 +44,9 @@ const MAX_FILE_BYTES = 16_777_216;
 const CONTEXTS: ReadonlySet<string> = new Set(["http", "stream", "mail", "server"]);
 /** Directives whose argument is a file that nginx reads when it loads the configuration. */
 const READS_FILE =
-  /^(\w+_)?ssl_(certificate|certificate_key|client_certificate|trusted_certificate|dhparam|crl|password_file|session_ticket_key|stapling_file)$/;
+  /^(\w+_)?(ssl_(certificate|certificate_key|client_certificate|dhparam|crl|password_file|session_ticket_key|stapling_file|ech_file)|trusted_certificate)$/;
+/** The same for scripts. Only their module knows where a relative path leads. */
+const READS_SCRIPT = /^js_import$|_by_lua_file$/;
 
 const WRITES_FILE = /^(access|error)_log$/;
 const WRITES_DIRECTORY = /^\w+_(temp|cache)_path$/;
@@ -129,6 +131,8 @@ async function withIncludes(
       if (READS_FILE.test(name) && /^[^$:]+$/.test(path)) {
         await contentOf(resolve(reading.directory, path), reading);
       }
+      const script = READS_SCRIPT.test(name) ? args.find((one) => PLAIN_PATH.test(one)) : undefined;
+      if (script !== undefined) await contentOf(script, reading);
     }
   }
   return expanded;

@@ -72,7 +72,7 @@ export class Checks {
 
 /** Returns a sentence for each URL on whose address and port the configuration does not listen. */
 export function unservedChecks(parameters: CheckParameters, listens: readonly Listen[]): readonly string[] {
-  const tcp = listens.filter((listen) => listen.kind === "tcp");
+  const tcp = listens.flatMap((listen) => (listen.kind === "tcp" ? listen : []));
   const addresses = tcp.map(({ host, port }) => ({ address: host, port }));
   return (["check", "stubStatus"] as const).flatMap((name) => {
     const url = parameters[name];

@@ -1,6 +1,6 @@
 // Finds out with the program `ss` whether the connections of nginx are idle.
 import type { Processes } from "@systole/sdk";
-import type { Listen } from "./listen.js";
+import type { OpenSocket } from "./listening-processes.js";
 
 /** A connection that has carried nothing for this long is idle. */
 const IDLE_MS = 1000;
@@ -12,12 +12,12 @@ const MAX_OUTPUT_BYTES = 8 * 1024 * 1024;
 export type Connections = "none" | "busy" | "idle" | "unknown";
 
 export async function connectionsOn(
-  listens: readonly Listen[],
+  sockets: readonly OpenSocket[],
   processes: Processes,
   signal: AbortSignal,
 ): Promise<Connections> {
   const ports = new Set(
-    listens.flatMap((listen) => (listen.kind === "tcp" ? [`sport = :${listen.port}`] : [])),
+    sockets.flatMap((socket) => (socket.kind === "tcp" ? [`sport = :${socket.port}`] : [])),
   );
   if (ports.size === 0) return "none";
   const args = ["-Htni", "state", "established", `( ${[...ports].join(" or ")} )`];

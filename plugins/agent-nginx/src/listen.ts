@@ -6,7 +6,7 @@ import { canonicalAddress } from "@systole/sdk/node";
 
 export type Listen =
   | {
-      readonly kind: "tcp";
+      readonly kind: "tcp" | "udp";
       /** Canonical address, a wildcard (`0.0.0.0`, `::`), or a host name. */
       readonly host: string;
       readonly port: number;
@@ -17,27 +17,26 @@ export type Listen =
 const MAX_RANGE = 1024;
 const DEFAULT_PORT = 80;
 
-/**
- * Returns the sockets of one `listen` directive. UDP sockets (`udp`, `quic`) are left out, because it cannot be checked whether they accept. Invalid
- * arguments, which nginx refuses, give no sockets.
- */
+/** Returns the sockets of one `listen` directive. Invalid arguments, which nginx refuses, give no sockets. */
 export function parseListen(args: readonly string[]): readonly Listen[] {
   const [address, ...flags] = args;
-  if (address === undefined || flags.includes("udp") || flags.includes("quic")) return [];
-  if (address.startsWith("unix:")) return [{ kind: "unix", path: address.slice("unix:".length) }];
-  if (/^\d+(-\d+)?$/.test(address)) return onPorts("0.0.0.0", address);
+  const kind = flags.includes("udp") || flags.includes("quic") ? "udp" : "tcp";
+  if (address === undefined) return [];
+  if (address.startsWith("unix:"))
+    return kind === "udp" ? [] : [{ kind: "unix", path: address.slice("unix:".length) }];
+  if (/^\d+(-\d+)?$/.test(address)) return onPorts(kind, "0.0.0.0", address);
   const bracketed = /^\[([^\]]+)\](?::([\d-]+))?$/.exec(address);
   const plain = bracketed ?? /^([^:\s]+)(?::([\d-]+))?$/.exec(address);
   const host = plain?.[1];
   if (host === undefined) return [];
-  return onPorts(host === "*" ? "0.0.0.0" : canonicalAddress(host), plain?.[2] ?? String(DEFAULT_PORT));
+  return onPorts(kind, host === "*" ? "0.0.0.0" : canonicalAddress(host), plain?.[2] ?? String(DEFAULT_PORT));
 }
 
-function onPorts(host: string, range: string): readonly Listen[] {
+function onPorts(kind: "tcp" | "udp", host: string, range: string): readonly Listen[] {
   const [first = 0, last = first] = range.split("-").map(Number);
   const count = Math.min(last - first + 1, MAX_RANGE);
   if (!(first > 0 && last <= 65_535 && count > 0)) return [];
-  return Array.from({ length: count }, (_, index) => ({ kind: "tcp", host, port: first + index }));
+  return Array.from({ length: count }, (_, index) => ({ kind, host, port: first + index }));
 }
 
 /** Returns the socket as in nginx's configuration, for messages. */
@@ -54,7 +53,7 @@ ON_EVERY_NODE.addAddress("::", "ipv6");
 ON_EVERY_NODE.addAddress("::1", "ipv6");
 
 /** Returns whether the address of a socket is on this node now. For a host name it returns true, because only nginx knows the address. */
-export function isOnThisNode(listen: Listen): boolean {
+function isOnThisNode(listen: Listen): boolean {
   if (listen.kind === "unix" || isIP(listen.host) === 0) return true;
   if (ON_EVERY_NODE.check(listen.host, isIP(listen.host) === 6 ? "ipv6" : "ipv4")) return true;
   const present = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);

@@ -1,12 +1,27 @@
 // Finds which processes are nginx, which configuration each runs, and which listening sockets belong to a configuration.
+import { once } from "node:events";
 import { readFileSync, readlinkSync } from "node:fs";
 import { connect, isIP } from "node:net";
 import { resolve } from "node:path";
-import { everyProcess, type OpenSocket, processAt, type RunningProcess, samePath } from "@systole/sdk/node";
+import { errnoOf } from "@systole/sdk";
+import {
+  addressOf,
+  everyProcess,
+  listeningRows,
+  openSockets,
+  type OpenSocket as StreamSocket,
+  processAt,
+  type RunningProcess,
+  samePath,
+} from "@systole/sdk/node";
 import type { Listen } from "./listen.js";
 import type { NginxBuild } from "./configuration.js";
 
-export { holderOf, isAlive, type OpenSocket, openSockets, socketInodesOf } from "@systole/sdk/node";
+export { holderOf, isAlive, socketInodesOf } from "@systole/sdk/node";
+
+export type OpenSocket =
+  | StreamSocket
+  | { readonly kind: "udp"; readonly address: string; readonly port: number; readonly inode: string };
 
 export interface NginxProcess extends RunningProcess {
   readonly role: "master" | "child";
@@ -72,6 +87,12 @@ export async function currentWorkersOf(master: NginxProcess): Promise<readonly N
   return (await descendantsOf(master)).filter(({ title }) => !title.includes(RETIRING));
 }
 
+/** A master blocks SIGHUP except while it waits for signals. So this tells that it is at work, as while it loads the configuration. */
+export function isAtWork({ pid }: NginxProcess): boolean {
+  if (nginxProcess(pid)?.frozen !== false) return false;
+  return /^SigBlk:.*[13579bdf]$/m.test(readFileSync(`/proc/${pid}/status`, "latin1"));
+}
+
 async function childrenOf(parent: number): Promise<readonly NginxProcess[]> {
   try {
     const pids = readFileSync(`/proc/${parent}/task/${parent}/children`, "utf8").trim();
@@ -82,29 +103,36 @@ async function childrenOf(parent: number): Promise<readonly NginxProcess[]> {
   }
 }
 
-/** Time limit for a connection to one of nginx's own sockets. */
-const CONNECT_MS = 250;
-const FAILURES: Readonly<Record<string, Acceptance>> = {
-  EADDRNOTAVAIL: "unknown",
-  EAFNOSUPPORT: "unknown",
-  ECONNREFUSED: "refused",
-  EHOSTUNREACH: "unknown",
-  ENETUNREACH: "unknown",
-};
+/** Returns the listening sockets of all programs: of TCP, and of the further `kinds`, whose tables may be long. */
+export async function socketsOfKinds(kinds: readonly Listen["kind"][]): Promise<readonly OpenSocket[]> {
+  const [streams, rows] = await Promise.all([
+    openSockets(kinds.includes("unix")),
+    kinds.includes("udp") ? listeningRows("udp") : [],
+  ]);
+  const udp = rows.map(({ localHex, localPort: port, inode }): OpenSocket => ({
+    kind: "udp",
+    address: addressOf(localHex),
+    port,
+    inode,
+  }));
+  return [...streams, ...udp];
+}
+
 const WILDCARDS: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
 
 /** Returns whether a connection to `listen` reaches `socket`. */
 export function serves(socket: OpenSocket, listen: Listen): boolean {
   if (socket.kind === "unix") return listen.kind === "unix" && socket.path === listen.path;
-  if (listen.kind === "unix" || socket.port !== listen.port) return false;
+  if (listen.kind !== socket.kind || socket.port !== listen.port) return false;
   // If nginx listens on a host name, only nginx knows the address.
   if (isIP(listen.host) === 0) return true;
   if (isIP(socket.address) !== isIP(listen.host)) return false;
   return socket.address === listen.host || WILDCARDS.has(socket.address);
 }
 
-/** Returns whether `socket` prevents nginx from opening `listen`. */
+/** Returns whether `socket` prevents nginx from opening `listen`. Programs may share a port of UDP. */
 export function blocks(socket: OpenSocket, listen: Listen): boolean {
+  if (socket.kind === "udp") return false;
   if (serves(socket, listen)) return listen.kind === "unix" || isIP(listen.host) !== 0;
   return (
     socket.kind === "tcp" &&
@@ -115,29 +143,10 @@ export function blocks(socket: OpenSocket, listen: Listen): boolean {
   );
 }
 
-/** `refused`: no process listens there. `unknown`: this machine cannot connect to itself, for example because its loopback interface is down. */
-type Acceptance = "yes" | "no" | "refused" | "unknown";
-
-/** Connects, and closes the connection at once. */
-export function accepts(listen: Listen): Promise<Acceptance> {
-  return new Promise((resolve) => {
-    const socket = connect(
-      listen.kind === "unix"
-        ? { path: listen.path }
-        : { host: connectableHost(listen.host), port: listen.port },
-    );
-    const settle = (answer: Acceptance): void => {
-      clearTimeout(timer);
-      socket.destroy();
-      resolve(answer);
-    };
-    const timer = setTimeout(() => settle("no"), CONNECT_MS);
-    socket.once("connect", () => settle("yes"));
-    socket.on("error", (cause: NodeJS.ErrnoException) => settle(FAILURES[cause.code ?? ""] ?? "no"));
-  });
-}
-
-function connectableHost(host: string): string {
-  if (host === "0.0.0.0") return "127.0.0.1";
-  return host === "::" ? "::1" : host;
+/** Returns whether the unix socket refuses a connection, because no process has it open. */
+export async function isAbandoned(path: string): Promise<boolean> {
+  const socket = connect({ path });
+  const outcome: unknown = await once(socket, "connect").catch(errnoOf);
+  socket.destroy();
+  return outcome === "ECONNREFUSED";
 }

@@ -38,7 +38,7 @@ type Outcome = Promise<FailedOperation | undefined>;
 /**
  * Runs one nginx for each resource. Several can run on a node with different configurations, or in different network namespaces. A configuration with
  * `daemon off` or `master_process off` is refused as `not-here`: it cannot be overridden, because nginx does not accept these directives twice, and
- * an nginx in the foreground would end with the daemon. UDP sockets are not monitored. `NGINX_PARAMETERS` lists the parameters.
+ * an nginx in the foreground would end with the daemon. `NGINX_PARAMETERS` lists the parameters.
  */
 export class NginxAgent extends ProxyAgent<Located, Survey> {
   override readonly supports = { announce: false, warm: true, handover: true };
@@ -62,13 +62,11 @@ export class NginxAgent extends ProxyAgent<Located, Survey> {
    */
   drain(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return this.operate(resource, signal, async (located) => {
-      const { site } = located;
-      // A changed or half-written file may list other ports than nginx listens on.
-      const found = await survey(site);
+      const found = await survey(located.site);
       if (found.state === "running" && (await this.hasChanged(located, found)))
         return this.#skipDrain(NOT_LOADED);
       for (;;) {
-        const connections = await connectionsOn(site.configuration.listens, this.#processes, signal);
+        const connections = await connectionsOn(found.own, this.#processes, signal);
         if (signal.aborted) return timeout("nginx still had busy connections");
         if (connections === "idle") return await this.#closeIdleConnections(resource, signal);
         if (connections === "unknown")

@@ -1,5 +1,5 @@
 // Starts, reloads, drains and ends one nginx. The agent decides when to do so.
-import { lstat, readFile, rm } from "node:fs/promises";
+import { lstat, readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import {
   type Clock,
@@ -10,20 +10,17 @@ import {
   pause,
   timeLimit,
 } from "@systole/sdk";
-import { samePath, type SystemdUnits, type UnitInvocation } from "@systole/sdk/node";
+import { removeNote, samePath, type SystemdUnits, type UnitInvocation } from "@systole/sdk/node";
 import type { NginxConfiguration } from "./configuration.js";
-import { listenText, isOnThisNode, type Listen } from "./listen.js";
 import {
-  accepts,
   currentWorkersOf,
   descendantsOf,
+  isAbandoned,
   isAlive,
+  isAtWork,
   type NginxProcess,
   nginxProcess,
-  openSockets,
   RETIRING,
-  serves,
-  socketInodesOf,
 } from "./listening-processes.js";
 import {
   failed,
@@ -118,7 +115,7 @@ export class SiteControl {
    */
   async drain(running: Survey, withinMs: number, signal: AbortSignal): Promise<void> {
     const startedAt = this.#clock.nowMs();
-    const retired = await this.retireWorkers(running, signal);
+    const retired = await this.retireWorkers(running, timeLimit(withinMs + REPLACES_WITHIN_MS, signal));
     const leftMs = withinMs - (this.#clock.nowMs() - startedAt);
     const left = await survivors(retired, leftMs, this.#clock, signal);
     if (left.length > 0) this.#log.warn("nginx.drain-ended", { withinMs, workersLeft: left.length });
@@ -249,56 +246,34 @@ export class SiteControl {
 const READY_POLL_MS = 2;
 /** Time limit for the master's pid file. The command that starts nginx ends before the master has written it. */
 const MASTER_WITHIN_MS = 2000;
-const ACCEPTS_WITHIN_MS = 10_000;
-/** Number of sockets that are tested with a connection. The others are only looked up in /proc. */
-const MAX_CONNECTIONS = 16;
+const WORKERS_WITHIN_MS = 10_000;
 
 type Readiness = "ready" | "aborted" | { readonly reason: string };
 
-/** Waits until a started nginx serves: its master runs, and each of its sockets accepts connections. */
+/** Waits until a started nginx serves. A master has opened all its sockets before it writes its pid file and starts workers. */
 async function waitUntilReady(site: Site, clock: Clock, signal: AbortSignal): Promise<Readiness> {
   const startedAt = clock.nowMs();
   let master: NginxProcess | undefined;
-  let missing: readonly Listen[] = site.configuration.listens;
   while (!signal.aborted) {
     const elapsedMs = clock.nowMs() - startedAt;
     master ??= await masterByPidFile(site);
-    if (master !== undefined && !isAlive(master)) return { reason: "nginx ended right after its start" };
-    if (master !== undefined) {
-      missing = await missingSockets(master, site);
-      if (missing.length === 0) return "ready";
-    } else if (elapsedMs > MASTER_WITHIN_MS) {
+    if (master === undefined && elapsedMs > MASTER_WITHIN_MS)
       return { reason: `nginx did not start: ${site.configuration.pidFile} names no nginx process` };
-    }
-    if (elapsedMs > ACCEPTS_WITHIN_MS)
-      return { reason: `nginx does not accept connections on ${missing.map(listenText).join(", ")}` };
+    if (master !== undefined && !isAlive(master)) return { reason: "nginx ended right after its start" };
+    if (master !== undefined && (await currentWorkersOf(master)).length > 0) return "ready";
+    if (elapsedMs > WORKERS_WITHIN_MS) return { reason: "nginx has started no worker" };
     await pause(clock, READY_POLL_MS, signal);
   }
   return "aborted";
 }
 
-/** Returns the configured sockets that the master does not have open. If it has all, returns the first one that does not accept connections. */
-async function missingSockets(master: NginxProcess, { configuration }: Site): Promise<readonly Listen[]> {
-  const sockets = await openSockets(configuration.listens.some(({ kind }) => kind === "unix"));
-  const inodes = socketInodesOf(master.pid);
-  const open = sockets.filter(({ inode }) => inodes?.has(inode) ?? true);
-  const absent = configuration.listens.filter((listen) => !open.some((socket) => serves(socket, listen)));
-  if (absent.length > 0) return absent;
-  // Only addresses on this node: a connection to another address would reach the node that has it.
-  for (const listen of configuration.listens.filter(isOnThisNode).slice(0, MAX_CONNECTIONS)) {
-    const acceptance = await accepts(listen);
-    if (acceptance === "no" || acceptance === "refused") return [listen];
-  }
-  return [];
-}
-
-/** Time limit for a master to begin to replace its workers. After that it has refused the configuration, or it hangs. */
+/** A master that has rested this long with its old workers has refused the configuration, or it hangs. Loading may take any time. */
 const REPLACES_WITHIN_MS = 3000;
 const REPLACED_POLL_MS = 2;
 
 /**
  * Makes a master replace its workers. New workers serve new requests, the old ones finish theirs. nginx loads a configuration in this way, and a stop
- * uses it to wait for long requests. Returns the old workers, or undefined if the master did not replace them in time or `signal` aborted.
+ * uses it to wait for long requests. Returns the old workers, or undefined if the master did not replace them or `signal` aborted.
  */
 async function replaceWorkers(
   master: NginxProcess,
@@ -306,7 +281,7 @@ async function replaceWorkers(
   signal: AbortSignal,
 ): Promise<readonly NginxProcess[] | undefined> {
   const before = await currentWorkersOf(master);
-  const until = clock.nowMs() + REPLACES_WITHIN_MS;
+  let until = clock.nowMs() + REPLACES_WITHIN_MS;
   try {
     process.kill(master.pid, "SIGHUP");
   } catch {
@@ -314,6 +289,7 @@ async function replaceWorkers(
   }
   while (!signal.aborted && clock.nowMs() < until) {
     if (before.length > 0 && before.every(isRetiring)) return before;
+    if (isAtWork(master)) until = clock.nowMs() + REPLACES_WITHIN_MS;
     await pause(clock, REPLACED_POLL_MS, signal);
   }
   return undefined;
@@ -393,7 +369,7 @@ async function removePidFile(configuration: NginxConfiguration): Promise<void> {
   const text = await pidFileText(configuration);
   if (text === undefined || !/^\d{0,10}\s*$/.test(text)) return;
   const line = await readFile(`/proc/${text.trim()}/cmdline`, "utf8").catch(() => "");
-  if (text.trim() === "" || !line.startsWith("nginx: ")) await rm(configuration.pidFile, { force: true });
+  if (text.trim() === "" || !line.startsWith("nginx: ")) await removeNote(configuration.pidFile);
 }
 
 /** Removes unix sockets that no process has open any more. nginx refuses to start while such a file exists. */
@@ -404,6 +380,6 @@ async function removeUnixSockets({ listens }: NginxConfiguration): Promise<void>
       (file) => file.isSocket(),
       () => false,
     );
-    if (isSocket && (await accepts(listen)) === "refused") await rm(listen.path, { force: true });
+    if (isSocket && (await isAbandoned(listen.path))) await removeNote(listen.path);
   }
 }

@@ -12,11 +12,11 @@ import {
   nginxProcess,
   type NginxProcess,
   type OpenSocket,
-  openSockets,
   runsBinary,
   runsConfiguration,
   serves,
   socketInodesOf,
+  socketsOfKinds,
 } from "./listening-processes.js";
 
 const MAX_PID_FILE_BYTES = 4096;
@@ -44,9 +44,13 @@ export type Running = Extract<Survey, { readonly state: "running" }>;
 export async function survey(site: Site): Promise<Survey> {
   const { configuration } = site;
   const masters = await mastersOf(site);
-  const sockets = await openSockets(configuration.listens.some(({ kind }) => kind === "unix"));
+  const sockets = await socketsOfKinds(configuration.listens.map(({ kind }) => kind));
   const ofMasters = masters.map(({ pid }) => socketInodesOf(pid));
-  const own = ofMasters.flatMap((inodes) => socketsOf(inodes, configuration, sockets));
+  const ownAmong = (all: readonly OpenSocket[]) =>
+    ofMasters.flatMap((inodes) => socketsOf(inodes, configuration, all));
+  let own = ownAmong(sockets);
+  // The master may have loaded other kinds than the file names now.
+  if (masters.length > 0 && own.length === 0) own = ownAmong(await socketsOfKinds(["unix", "udp"]));
   const held = new Set(ofMasters.flatMap((inodes) => [...(inodes ?? [])]));
   const unclaimed = sockets.filter(({ inode }) => !held.has(inode));
   const orphans = await orphansHolding(unclaimed, site);

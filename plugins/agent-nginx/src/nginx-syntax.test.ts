@@ -22,7 +22,12 @@ describe("parseDirectives", () => {
     ["location ~ \\.php$ { deny all; }", "location ~ \\.php$ [deny all]"],
     [`location ~ "^/x{2,3}$" { } pid /x;`, "location ~ ^/x{2,3}$ []; pid /x"],
     ["map $a $b { default 0; ~*bot 1; }", "map $a $b [default 0; ~*bot 1]"],
-    [`content_by_lua_block { if x then return "}" .. [[{]] end; } listen 81;`, `content_by_lua_block`],
+    [
+      `content_by_lua_block { if x then return "}" .. [[{]] end; } listen 81;`,
+      `content_by_lua_block; listen 81`,
+    ],
+    [`content_by_lua_block { say("{", '\\'{') } listen 81;`, `content_by_lua_block; listen 81`],
+    [`content_by_lua_block { -- it's {\n --[==[ ]] {\n ]==] } listen 81;`, `content_by_lua_block; listen 81`],
     [
       "server { access_by_lua_block { local a = {}; a.b = {1;2} } listen 81; }",
       "server [access_by_lua_block; listen 81]",

@@ -109,12 +109,16 @@ function endOfLine(text: string, start: number): number {
   return end === -1 ? text.length : end;
 }
 
+/** A brace, or what may hide one: a long string or comment, a comment, or a string. */
+const LUA_TOKEN = /[{}]|(?:--)?\[(=*)\[[^]*?(?:\]\1\]|$)|--.*|"(?:\\[^]|[^"\\\n])*"?|'(?:\\[^]|[^'\\\n])*'?/g;
+
 function endOfLuaBlock(text: string, start: number): number {
   let depth = 0;
-  for (let at = start; at < text.length; at += 1) {
-    if (text[at] === "{") depth += 1;
-    if (text[at] === "}") depth -= 1;
-    if (depth === 0) return at + 1;
+  LUA_TOKEN.lastIndex = start;
+  for (const { 0: token, index } of text.matchAll(LUA_TOKEN)) {
+    if (token === "{") depth += 1;
+    if (token === "}") depth -= 1;
+    if (depth === 0) return index + 1;
   }
   return text.length;
 }

@@ -10,6 +10,7 @@ import {
   type ResourceAgent,
   type ResourceSpec,
   type ServiceNeeds,
+  type StopOptions,
 } from "@systole/sdk";
 import type { Systemctl, SystemdUnits } from "@systole/sdk/node";
 import { changedAtMs, loadOf, provenAtMs } from "./loaded-files.js";
@@ -33,8 +34,8 @@ export class UnitAgent implements ResourceAgent {
     return this.operate("start", resource, signal);
   }
 
-  stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.operate("stop", resource, signal);
+  stop(resource: ResourceSpec, signal: AbortSignal, options?: StopOptions): Promise<OperationResult> {
+    return this.operate("stop", resource, signal, options);
   }
 
   status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
@@ -131,10 +132,11 @@ export class UnitAgent implements ResourceAgent {
     action: "start" | "stop" | "status",
     { args }: ResourceSpec,
     signal: AbortSignal,
+    options?: StopOptions,
   ): Promise<OperationResult> {
     const name = unitName(args[0]);
     return name.ok
-      ? this.units[action](name.unit, signal)
+      ? this.units[action](name.unit, signal, options)
       : { ok: false, kind: "not-here", reason: name.problem };
   }
 

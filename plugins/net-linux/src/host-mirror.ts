@@ -1,6 +1,12 @@
 // A copy of the kernel's tables of interfaces and addresses, kept current by netlink's events. The kernel queues an event before a change returns, so
 // the copy is exact once the socket is empty. Reading it costs one system call, however many addresses there are.
-import type { HeldAddress, LinkEvent, Logger, NetworkInterface } from "@systole/sdk";
+import {
+  type HeldAddress,
+  isShortage,
+  type LinkEvent,
+  type Logger,
+  type NetworkInterface,
+} from "@systole/sdk";
 import type { KnownAddresses } from "./address-table.js";
 import { HostState } from "./host-state.js";
 import type { CheckedAddress } from "./ip-address.js";
@@ -82,10 +88,10 @@ export class HostMirror implements KnownAddresses {
   }
 
   /** The event of an IPv6 address comes only when the kernel has set it up. */
-  added({ ip, address, prefixLength, interface: name }: CheckedAddress): void {
+  added({ ip, address, prefixLength, interface: name, addsNoRoute }: CheckedAddress): void {
     if (ip.family === 4) return;
     const held: HeldAddress = { address, family: 6, prefixLength, interface: name, owner: "systole" };
-    this.#notify(this.#state.address("added", held));
+    this.#notify(this.#state.address("added", addsNoRoute ? { ...held, addsNoRoute } : held));
   }
 
   /** Reports later changes in order. Returns a function that ends this. */
@@ -119,6 +125,8 @@ export class HostMirror implements KnownAddresses {
     try {
       this.current();
     } catch (error) {
+      // The tables are changing, so another event follows.
+      if (isShortage(error)) return;
       this.#log.error("network.watch-failed", { error: String(error) });
       this.#endPolling();
     }

@@ -92,11 +92,11 @@ function goneEvent(link: NetworkInterface): LinkEvent {
 }
 
 function sameLink(a: NetworkInterface, b: NetworkInterface): boolean {
-  return a.name === b.name && a.up === b.up && a.running === b.running && a.mac === b.mac && a.mtu === b.mtu;
+  return (["name", "up", "running", "mac", "mtu", "master"] as const).every((key) => a[key] === b[key]);
 }
 
 function sameAddress(a: HeldAddress, b: HeldAddress): boolean {
-  return (
-    a.duplicate === b.duplicate && a.owner === b.owner && a.label === b.label && a.broadcast === b.broadcast
+  return (["duplicate", "owner", "label", "broadcast", "addsNoRoute"] as const).every(
+    (key) => a[key] === b[key],
   );
 }

@@ -108,6 +108,7 @@ export interface CheckedAddress {
   readonly broadcast?: IpAddress | undefined;
   /** Undefined: the address has no lifetime and stays until it is removed. */
   readonly lifetimeSeconds?: number | undefined;
+  readonly addsNoRoute?: boolean | undefined;
 }
 
 /** The kernel stores lifetimes in whole seconds, in 32 bits. All ones mean that there is no lifetime. */
@@ -148,6 +149,7 @@ export function checkAddress(spec: AddressSpec): CheckedAddress {
     label: spec.label,
     broadcast,
     lifetimeSeconds,
+    addsNoRoute: ip.family === 6 ? spec.addsNoRoute : undefined,
   };
 }
 

@@ -145,6 +145,7 @@ const IFF_RUNNING = 0x40;
 const IFLA_ADDRESS = 1;
 const IFLA_IFNAME = 3;
 const IFLA_MTU = 4;
+const IFLA_MASTER = 10;
 const IFLA_EXT_MASK = 29;
 const RTEXT_FILTER_SKIP_STATS = 0x8;
 const LINK_HEADER_BYTES = 16;
@@ -171,6 +172,7 @@ export function decodeLink(message: NetlinkMessage): NetworkInterface | undefine
   if (name === undefined) return undefined;
   const mac = attributes.get(IFLA_ADDRESS);
   const mtu = attributes.get(IFLA_MTU);
+  const master = attributeNumber(attributes.get(IFLA_MASTER));
   const loopback = (flags & IFF_LOOPBACK) !== 0;
   return {
     name,
@@ -180,6 +182,7 @@ export function decodeLink(message: NetlinkMessage): NetworkInterface | undefine
     loopback,
     ...(mac?.length === 6 && !loopback && { mac: formatMac(mac) }),
     ...(mtu?.length === 4 && { mtu: mtu.readUInt32LE() }),
+    ...(master !== undefined && { master }),
   };
 }
 
@@ -202,6 +205,7 @@ const AF_INET = 2;
 const AF_INET6 = 10;
 const IFA_F_NODAD = 0x02;
 const IFA_F_DADFAILED = 0x08;
+const IFA_F_NOPREFIXROUTE = 0x200;
 const RT_SCOPE_UNIVERSE = 0;
 const RT_SCOPE_HOST = 254;
 const IFA_ADDRESS = 1;
@@ -214,8 +218,9 @@ const IFA_PROTO = 11;
 const FOREVER = 0xffffffff;
 const ADDRESS_HEADER_BYTES = 8;
 /** That of an IPv4 address with the longest label, or of an IPv6 address, with all other attributes. */
-const MAX_ADDRESS_BODY_BYTES = 80;
+const MAX_ADDRESS_BODY_BYTES = 88;
 const OWNER = Uint8Array.of(OWNER_TAG);
+const WITHOUT_ROUTE = new Uint8Array(Uint32Array.of(IFA_F_NODAD | IFA_F_NOPREFIXROUTE).buffer);
 
 /**
  * The body of RTM_NEWADDR. An IPv6 address is added without duplicate address detection, because a takeover cannot wait for it. Kernels that do not
@@ -233,6 +238,7 @@ export function encodeNewAddress(
   if (address.label !== undefined) body.add(IFA_LABEL, Buffer.from(`${address.label}\0`));
   if (address.broadcast !== undefined) body.add(IFA_BROADCAST, address.broadcast.bytes);
   if (hasEnd) body.add(IFA_CACHEINFO, cacheInfo(preferredSeconds, lifetimeSeconds));
+  if (address.addsNoRoute === true) body.add(IFA_FLAGS, WITHOUT_ROUTE);
   if (owner !== undefined) body.add(IFA_PROTO, OWNER);
   return body.bytes();
 }
@@ -273,6 +279,7 @@ export function decodeAddress(
     ...(label !== undefined && label !== name && { label }),
     ...(broadcast?.length === 4 && { broadcast: formatIp(broadcast) }),
     ...(family === 6 && (flags & IFA_F_DADFAILED) !== 0 && { duplicate: true }),
+    ...(family === 6 && (flags & IFA_F_NOPREFIXROUTE) !== 0 && { addsNoRoute: true }),
     ...(lifetimeSeconds !== FOREVER && { lifetimeMs: lifetimeSeconds * 1000 }),
     ...ownerOfTag(attributes.get(IFA_PROTO)?.[0]),
   };

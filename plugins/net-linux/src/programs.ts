@@ -1,8 +1,8 @@
-// Runs the programs `nft` and `ss`.
+// Runs the programs `nft`, `ss` and `systemctl`.
 import { type ChildProcessByStdio, execFile, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
-import { type Processes, type ProcessRequest, type ProcessResult, SystoleError } from "@systole/sdk";
-import { errorText } from "@systole/sdk/errors";
+import type { Processes, ProcessRequest, ProcessResult } from "@systole/sdk";
+import { errorText, SystoleError } from "@systole/sdk/errors";
 
 const TIMEOUT_MS = 5000;
 const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;

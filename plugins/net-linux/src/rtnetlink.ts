@@ -43,7 +43,7 @@ const SO_RCVTIMEO = 20;
 const ANSWER_TIMEOUT_MS = 1000;
 const MAX_DATAGRAMS = 10_000;
 const MAX_SEQUENCE = 0xffffffff;
-const MAX_DUMPS = 5;
+const MAX_DUMPS = 20;
 const BUFFER_BYTES = 65_536;
 
 export type Request = Omit<NetlinkMessage, "sequence">;
@@ -54,7 +54,10 @@ export interface Refusal {
   readonly reason: string;
 }
 
-export type Answer = { readonly ok: true; readonly messages: readonly NetlinkMessage[] } | Refusal;
+/** `isInterrupted`: the objects of a dump changed while it ran. */
+export type Answer =
+  | { readonly ok: true; readonly messages: readonly NetlinkMessage[]; readonly isInterrupted?: boolean }
+  | Refusal;
 
 /** A netlink socket to the kernel. */
 export class Rtnetlink {
@@ -124,16 +127,15 @@ export class Rtnetlink {
     return this.#exchange(type, NLM_F_REQUEST | NLM_F_ACK, body);
   }
 
-  /** Requests all objects, and repeats the request if they changed meanwhile. Throws `NETWORK_UNSUPPORTED` if the kernel refuses. */
+  /** Requests all objects, and repeats the request if they changed meanwhile. Throws `NETWORK_UNSUPPORTED` if the kernel refuses, or they keep changing. */
   dump(type: number, body: Buffer): readonly NetlinkMessage[] {
-    let messages: readonly NetlinkMessage[] = [];
     for (let attempt = 0; attempt < MAX_DUMPS; attempt += 1) {
       const answer = this.#exchange(type, NLM_F_REQUEST | NLM_F_DUMP, body);
       if (!answer.ok) throw notListed(answer.reason);
-      messages = answer.messages;
-      if (!messages.some((message) => (message.flags & NLM_F_DUMP_INTERRUPTED) !== 0)) break;
+      if (answer.isInterrupted !== true) return answer.messages;
     }
-    return messages;
+    // An interrupted list may lack entries. With this cause, a check is repeated and does not fail.
+    throw notListed("they kept changing", Object.assign(new Error("EAGAIN"), { code: "EAGAIN" }));
   }
 
   /**
@@ -169,11 +171,13 @@ export class Rtnetlink {
 
   #exchange(type: number, flags: number, body: Buffer): Answer {
     const messages: NetlinkMessage[] = [];
+    let isInterrupted = false;
     for (const part of this.#parts(type, flags, body)) {
       if (!part.ok) return part;
       messages.push(...part.messages);
+      isInterrupted = part.isInterrupted === true;
     }
-    return { ok: true, messages };
+    return { ok: true, messages, isInterrupted };
   }
 
   /** Sends a request, and yields its answer datagram by datagram. A failure is the last part. */
@@ -182,6 +186,7 @@ export class Rtnetlink {
     const request = encodeMessage({ type, flags, sequence, body });
     const sent = this.#libc.send(this.#fd, request, this.#kernel);
     if (sent < 0) return yield failed(-sent);
+    let isInterrupted = false;
     for (let datagrams = 0; datagrams < MAX_DATAGRAMS; datagrams += 1) {
       const received = this.#receive();
       if (received < 0) return yield failed(-received);
@@ -189,9 +194,10 @@ export class Rtnetlink {
       // Copy the bytes, because the buffer is used again.
       for (const message of decodeMessages(Buffer.from(this.#buffer.subarray(0, received)))) {
         if (message.sequence !== sequence) continue;
+        isInterrupted ||= (message.flags & NLM_F_DUMP_INTERRUPTED) !== 0;
         if (message.type === NLMSG_ERROR || message.type === NLMSG_DONE) {
           const { errno, text } = decodeAcknowledgement(message);
-          return yield errno === 0 ? { ok: true, messages } : failed(errno, text);
+          return yield errno === 0 ? { ok: true, messages, isInterrupted } : failed(errno, text);
         }
         messages.push(message);
       }
@@ -211,8 +217,10 @@ export function encodeChanges(requests: readonly Request[]): Buffer {
   );
 }
 
-function notListed(reason: string): SystoleError {
-  return new SystoleError("NETWORK_UNSUPPORTED", `the kernel did not list its network settings: ${reason}`);
+function notListed(reason: string, cause?: Error): SystoleError {
+  return new SystoleError("NETWORK_UNSUPPORTED", `the kernel did not list its network settings: ${reason}`, {
+    cause,
+  });
 }
 
 /** Most refusals are expected, such as that of an address which exists, so their text is made only when it is read. */

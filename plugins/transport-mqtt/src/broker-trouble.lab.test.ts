@@ -152,15 +152,34 @@ describe.skipIf(WITHOUT_MOSQUITTO !== undefined)("a broker that", () => {
     for (const version of [5, "3.1.1"] as const) {
       // Each version has its own broker, because clients with the same name would disconnect each other.
       const mosquitto = await broker({ lines: ["allow_anonymous true", `acl_file ${rights}`] });
-      const { alpha, beta } = await pair(mosquitto.port, { version });
-      for (const { transport } of [alpha, beta]) await transport.send(bytes("a sign of life"), "pulse");
-      const question = { self: "alpha", nodes: ["alpha", "beta"], alive: ["alpha"] };
-      const answers = [alpha, beta].map(({ transport }) =>
-        new BrokerQuorum(transport, 1000).ask(question, never),
+      const nodes = ["alpha", "beta"].map((name) =>
+        nodeAt({ url: `mqtt://127.0.0.1:${mosquitto.port}`, version }, name),
       );
+      const quorums = nodes.map(({ transport }) => new BrokerQuorum(transport, 1000));
+      for (const node of nodes) await (await started(node)).transport.send(bytes("a sign of life"), "pulse");
+      const question = { self: "alpha", nodes: ["alpha", "beta"], alive: ["alpha"] };
+      const answers = quorums.map((quorum) => quorum.ask(question, never));
       expect(await Promise.all(answers)).toMatchObject([{ kind: "unreachable" }, { kind: "granted" }]);
-      expect(await new BrokerQuorum(beta.transport, 1000).check(never)).toBeUndefined();
+      expect(await quorums[1]?.check(never)).toBeUndefined();
     }
+  });
+
+  it("allows only QoS 0 carries frames", async () => {
+    const mosquitto = await broker({ lines: ["allow_anonymous true", "max_qos 0"] });
+    const { alpha, beta } = await pair(mosquitto.port);
+    await delivered(alpha, beta, "word");
+  });
+
+  it("asks for a longer keepalive, and falls silent, is given up as early as any other", async () => {
+    // CONNACK with Server Keep Alive 600, and then SUBACK for the id of the request.
+    const port = await fakeBroker((socket) =>
+      socket.on("data", ([kind, , high = 0, low = 0]: Buffer) => {
+        if (kind === 0x10) socket.write(Uint8Array.of(0x20, 6, 0, 0, 3, 0x13, 0x02, 0x58));
+        if (kind === 0x82) socket.write(Uint8Array.of(0x90, 4, high, low, 0, 1));
+      }),
+    );
+    const alpha = await started(nodeAt({ url: `mqtt://127.0.0.1:${port}`, keepaliveSeconds: 1 }, "alpha"));
+    await until("the reason", () => JSON.stringify(alpha.log.entries).includes("stopped answering"));
   });
 
   it("accepts the connection and never answers is reported", async () => {

@@ -50,10 +50,11 @@ const quorumSubject: SubjectSource<QuorumSubject> = {
   async open() {
     const broker = await Mosquitto.start();
     const { transport } = nodeAt({ url: `mqtt://127.0.0.1:${broker.port}` }, "alpha");
+    const quorum = new BrokerQuorum(transport, 200);
     await transport.start(never);
     await transport.send(Buffer.from("a sign of life"));
     const subject: QuorumSubject = {
-      quorum: new BrokerQuorum(transport, 200),
+      quorum,
       question: { self: "alpha", nodes: ["alpha", "beta"], alive: ["alpha"] },
       break: () => broker.kill(),
       stall: async () => broker.freeze(),

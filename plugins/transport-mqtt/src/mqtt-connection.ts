@@ -18,6 +18,8 @@ export interface ConnectionInit {
   /** Version of MQTT. 4 is 3.1.1. */
   readonly version: 4 | 5;
   readonly keepaliveSeconds: number;
+  /** The broker returns this node's own frames, as it always does with MQTT 3.1.1. `carries` needs that. */
+  readonly receivesOwn: boolean;
   readonly connectTimeoutMs: number;
   readonly credentials: Credentials;
   readonly nowMs: () => number;
@@ -40,7 +42,7 @@ export interface ConnectionEvents {
   ended(ending: Ending, livedMs: number): void;
 }
 
-const SUBSCRIPTION = { qos: 1, nl: true, rap: true, rh: 2 } as const;
+const SUBSCRIPTION = { qos: 1, rap: true, rh: 2 } as const;
 
 export class Connection {
   private readonly client: MqttClient;
@@ -49,7 +51,6 @@ export class Connection {
   private error: string | undefined;
   private reasonCode: number | undefined;
   private hasEnded = false;
-  private receivesOwn: boolean;
   private readonly closed: Promise<void>;
 
   constructor(
@@ -58,7 +59,6 @@ export class Connection {
     private readonly events: ConnectionEvents,
   ) {
     this.client = connect(optionsOf(init));
-    this.receivesOwn = init.version === 4;
     const { client } = this;
     this.publisher = new Publisher(client, init.topics.own);
     const gauge = new PacketGauge(MAX_PACKET_BYTES);
@@ -68,6 +68,9 @@ export class Connection {
     });
     client.on("connect", (packet) => {
       this.publisher.accepted(packet);
+      // The mqtt package adopts a longer interval of the broker, and would notice a dead connection that much later.
+      if (client.keepalive > init.keepaliveSeconds)
+        client.keepaliveManager.setKeepalive(init.keepaliveSeconds);
       this.subscribe();
     });
     client.on("message", (topic, payload, packet) => {
@@ -121,7 +124,6 @@ export class Connection {
       signal.addEventListener("abort", failed, { once: true });
     });
     const say = async (): Promise<boolean> => {
-      await this.receiveOwnFrames();
       await publisher.publish(last, 0);
       return back;
     };
@@ -145,7 +147,8 @@ export class Connection {
   }
 
   private subscribe(): void {
-    const options = this.init.version === 5 ? SUBSCRIPTION : { qos: SUBSCRIPTION.qos };
+    const options =
+      this.init.version === 5 ? { ...SUBSCRIPTION, nl: !this.init.receivesOwn } : { qos: SUBSCRIPTION.qos };
     this.client.subscribe(this.init.topics.all, options, (error) => {
       if (this.hasEnded) return;
       if (error !== null && error !== undefined)
@@ -153,21 +156,6 @@ export class Connection {
       this.openedAtMs.value = this.init.nowMs();
       this.events.opened();
     });
-  }
-
-  /** Makes the broker return this node's own frames, as it always does with MQTT 3.1.1. */
-  private async receiveOwnFrames(): Promise<void> {
-    if (this.receivesOwn) return;
-    const { all } = this.init.topics;
-    // Unsubscribes first, because mosquitto 2.0 ignores new options for an existing subscription.
-    await this.client.unsubscribeAsync(all);
-    try {
-      await this.client.subscribeAsync(all, { ...SUBSCRIPTION, nl: false });
-    } catch (error) {
-      this.drop(`the broker no longer allows this node to read ${all}`);
-      throw error;
-    }
-    this.receivesOwn = true;
   }
 
   private recordError(error: Error): void {
@@ -212,8 +200,8 @@ function optionsOf(init: ConnectionInit): IClientOptions {
     ...(user !== undefined && { username: user }),
     ...(password !== undefined && { password }),
     ...files,
-    // An empty message, because a frame is never empty. Not retained: it would be delivered after this node has restarted.
-    will: { topic: topics.own, payload: Buffer.alloc(0), qos: 1, retain: false },
+    // An empty message, because a frame is never empty. Not retained: it would be delivered after this node has restarted. A broker may refuse QoS 1.
+    will: { topic: topics.own, payload: Buffer.alloc(0), qos: 0, retain: false },
     ...(version === 5 && { properties: { maximumPacketSize: MAX_PACKET_BYTES, sessionExpiryInterval: 0 } }),
   };
 }

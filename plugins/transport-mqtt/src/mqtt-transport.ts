@@ -67,6 +67,8 @@ interface Session {
 export class MqttTransport implements Transport {
   readonly medium: string;
   readonly supports = { maxFrameBytes: MAX_FRAME_BYTES };
+  /** Set by the quorum, which is created before the medium starts. */
+  isProbed = false;
   private readonly address: BrokerAddress;
   private readonly log: Logger;
   private receiver: FrameReceiver | undefined;
@@ -211,6 +213,7 @@ export class MqttTransport implements Transport {
         clientId,
         version,
         keepaliveSeconds,
+        receivesOwn: this.isProbed,
         connectTimeoutMs,
         credentials,
         nowMs,
@@ -299,9 +302,11 @@ export class BackOff {
  */
 export class BrokerQuorum implements Quorum {
   constructor(
-    private readonly transport: Pick<MqttTransport, "medium" | "probe">,
+    private readonly transport: Pick<MqttTransport, "medium" | "probe" | "isProbed">,
     private readonly answerMs: number,
-  ) {}
+  ) {
+    transport.isProbed = true;
+  }
 
   /** Never denies, because a silent broker does not mean that another node serves. */
   async ask(_question: QuorumQuestion, signal: AbortSignal): Promise<QuorumAnswer> {

@@ -1,6 +1,7 @@
-// Reads the state of one interface for all media on it: at the start, after each change, and repeatedly while a medium cannot work.
+// Reads the state of one interface for all media on it: at the start, after each change, and repeatedly while a medium cannot work. That is the interface
+// of `carrierOf`, which need not be the configured one.
 import type { HeldAddress, LinkEvent, Network, NetworkInterface } from "@systole/sdk";
-import { firstAddress, type InterfaceFacts } from "./socket-plans.js";
+import { carrierOf, firstAddress, type InterfaceFacts } from "./socket-plans.js";
 
 /** Pauses between two attempts while a medium cannot work. Each pause is twice as long as the previous one, up to `lastMs`. */
 export interface RetryPauses {
@@ -10,6 +11,8 @@ export interface RetryPauses {
 
 /** A medium that uses the interface. */
 export interface InterfaceUser {
+  /** This node's address on it. Undefined: unknown. */
+  readonly source?: string | undefined;
   /** Adapts the medium to the state of the interface. Resolves to true if the medium can work now. Never rejects. */
   fit(facts: InterfaceFacts): Promise<boolean>;
   /** Called when the state of the interface could not be read. */
@@ -73,10 +76,11 @@ export class InterfaceFollower {
 
   #onEvent(event: LinkEvent): void {
     if (event.kind === "link") {
-      if (event.interface.name !== this.#name) return;
-      this.#noteCarrier(event.interface);
+      const { name } = event.interface;
+      if (name !== this.#name && name !== this.#facts?.name) return;
+      if (name === (this.#facts?.name ?? name)) this.#noteCarrier(event.interface);
     } else {
-      if (event.held.interface !== this.#name) return;
+      if (event.held.interface !== this.#facts?.name && !this.#mayMoveTo(event.held)) return;
       if (event.change === "removed" && this.#isFirstAddress(event.held)) this.#flaps += 1;
     }
     this.#pauseMs = this.#pauses.firstMs;
@@ -95,13 +99,21 @@ export class InterfaceFollower {
     }
   }
 
+  /** Whether this address on another interface may make that one the carrier. */
+  #mayMoveTo({ address, interface: name }: HeldAddress): boolean {
+    const isSource = this.#parts.values().some(({ source }) => source === address);
+    return isSource || name === this.#name || this.#facts?.link?.master !== undefined;
+  }
+
   async #look(): Promise<InterfaceFacts> {
     const { addresses: table } = this.#network;
     const [links, held] = await Promise.all([this.#network.links.list(), table.snapshot?.() ?? table.list()]);
-    const link = links.find(({ name }) => name === this.#name);
+    const sources = [...this.#parts].flatMap(({ source }) => source ?? []);
+    const name = carrierOf(this.#name, sources, links, held);
+    const link = links.find((one) => one.name === name);
     this.#noteCarrier(link);
-    const addresses = held.filter((one) => one.interface === this.#name);
-    this.#facts = { name: this.#name, link, addresses, flaps: this.#flaps };
+    const addresses = held.filter((one) => one.interface === name);
+    this.#facts = { name, link, addresses, flaps: this.#flaps };
     return this.#facts;
   }
 

@@ -1,5 +1,6 @@
 // The schema of the plugin's configuration: unicast, broadcast and multicast media over IPv4 or IPv6.
 import { isIPv4, isIPv6 } from "node:net";
+import { canonicalAddress } from "@systole/sdk/node";
 import * as v from "valibot";
 
 const providerName = v.pipe(v.string(), v.minLength(1, "must be a name of at least one character"));
@@ -31,10 +32,20 @@ export function isMulticast(address: string): boolean {
   return /^ff/i.test(address);
 }
 
+/** This node's own address. The medium sends from it, and follows it to another interface. */
+const source = v.optional(
+  v.pipe(
+    v.string(),
+    v.check(isAddress, "must be an IPv4 or IPv6 address"),
+    v.transform((text) => canonicalAddress(withoutZone(text))),
+  ),
+);
+
 const Ucast = v.strictObject({
   name: providerName,
   kind: v.literal("ucast"),
   interface: interfaceName,
+  source,
   /** The peer's address. */
   address: v.pipe(
     v.string(),
@@ -50,6 +61,7 @@ const Bcast = v.strictObject({
   name: providerName,
   kind: v.literal("bcast"),
   interface: interfaceName,
+  source,
   port,
 });
 

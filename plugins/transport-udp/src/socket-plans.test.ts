@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { Medium } from "./media-config.js";
 import {
   broadcastAddress,
+  carrierOf,
   destination,
   whyUnusable,
   readerPlans,
@@ -130,4 +131,23 @@ test("an interface that is missing, down or without carrier is named as the reas
   expect(whyUnusable(bcast, { ...facts, link: link("eth0", { running: false }) }, "device")).toMatch(
     /no carrier/,
   );
+});
+
+test.each([
+  ["the interface itself", { eth0: "10.0.0.1", br0: "10.9.0.1" }, {}, "eth0"],
+  ["its bridge", { br0: "10.0.0.1" }, { eth0: 3 }, "br0"],
+  ["the bridge of its bond", { br0: "10.0.0.1" }, { eth0: 2, bond0: 3 }, "br0"],
+  ["the VLAN that has its address", { vlan: "10.0.0.1" }, {}, "vlan"],
+  ["the interface, if no other has its address", { br0: "10.9.0.1" }, {}, "eth0"],
+])("heartbeats of eth0 use %s", (_, addresses, masters: Record<string, number>, expected) => {
+  const links = ["eth0", "bond0", "br0", "vlan"].map((name, at) =>
+    link(name, { index: at + 1, ...(name in masters && { master: masters[name] }) }),
+  );
+  const all = Object.entries(addresses).map(([name, address]) => held(address, { interface: name }));
+  expect(carrierOf("eth0", ["10.0.0.1"], links, all)).toBe(expected);
+});
+
+test("a medium sends from the node's address, whichever comes first on the interface", () => {
+  const medium = { ...ucast("10.0.0.2"), source: "192.168.5.1" } as Medium;
+  expect(writerPlan(medium, facts, "device")).toMatchObject({ address: "192.168.5.1" });
 });

@@ -46,6 +46,34 @@ export function familyOf(medium: Medium): IpFamily {
   return isIPv6(medium.kind === "ucast" ? medium.address : medium.group) ? 6 : 4;
 }
 
+export function sourceOf(medium: Medium): string | undefined {
+  return medium.kind === "mcast" ? undefined : medium.source;
+}
+
+/**
+ * The interface that carries the traffic of the configured one. A port of a bridge or bond receives nothing itself, and an interface that has given the
+ * node's address to a VLAN no longer gets its packets. `sources`: that address, if the configuration has it.
+ */
+export function carrierOf(
+  name: string,
+  sources: readonly string[],
+  links: readonly NetworkInterface[],
+  held: readonly HeldAddress[],
+): string {
+  const own = held.filter(({ owner, address }) => owner === undefined && !isLinkLocal(address));
+  const isLoopback = (one: HeldAddress): boolean =>
+    links.some((link) => link.loopback && link.name === one.interface);
+  const holders = own.filter((one) => sources.includes(one.address) && !isLoopback(one));
+  const isAddressed = (device: string): boolean =>
+    own.some((one) => one.interface === device && (holders[0]?.family ?? one.family) === one.family);
+  const masterOf = (link: NetworkInterface | undefined) => links.find(({ index }) => index === link?.master);
+  const master = masterOf(links.find((link) => link.name === name));
+  // A bond may be the port of a bridge in turn.
+  const upwards = [masterOf(master)?.name, master?.name, name].filter((device) => device !== undefined);
+  const isHolder = (device: string): boolean => holders.some((one) => one.interface === device);
+  return upwards.find(isHolder) ?? upwards.find(isAddressed) ?? holders[0]?.interface ?? name;
+}
+
 function zoned(address: string, name: string): string {
   return `${withoutZone(address)}%${name}`;
 }
@@ -188,8 +216,15 @@ export function writerPlan(medium: Medium, facts: InterfaceFacts, binding: Bindi
     flaps: 0,
     broadcast: medium.kind === "bcast",
   };
+  const source = facts.addresses.find(
+    (one) => one.family === family && one.address === sourceOf(medium),
+  )?.address;
   if (binding === "device")
-    return { ...plan, ...outgoing(medium, family === 6 ? `::%${facts.name}` : undefined) };
+    return {
+      ...plan,
+      ...(source && { address: source }),
+      ...outgoing(medium, family === 6 ? `::%${facts.name}` : undefined),
+    };
   if (family === 6 && medium.kind === "mcast") return { ...plan, ...outgoing(medium, `::%${facts.name}`) };
   const own =
     medium.kind === "ucast" ? addressTowards(medium.address, facts) : firstAddress(facts, 4)?.address;

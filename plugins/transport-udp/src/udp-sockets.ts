@@ -338,8 +338,8 @@ async function openSocket(
 ): Promise<Socket | undefined> {
   let fd: number | undefined;
   if (plan.binding === "device") {
-    const { family, interface: name, port } = plan;
-    fd = sockets.boundUdp({ family, interface: name, port });
+    const { family, interface: name, port, address } = plan;
+    fd = sockets.boundUdp({ family, interface: name, port, ...(address !== undefined && { address }) });
     if (fd === undefined) return undefined;
   }
   const socket = createSocket({

@@ -11,7 +11,7 @@ import {
 } from "@systole/sdk";
 import { type InterfaceUser, InterfaceFollower, type RetryPauses } from "./interface-follower.js";
 import type { Medium } from "./media-config.js";
-import { type Binding, familyOf, type InterfaceFacts, whyUnusable } from "./socket-plans.js";
+import { type Binding, familyOf, type InterfaceFacts, sourceOf, whyUnusable } from "./socket-plans.js";
 import { type Listener, type Outcome, Reader, Writer } from "./udp-sockets.js";
 
 // 65535 bytes less 28 bytes of headers.
@@ -66,6 +66,7 @@ export class UdpTransport implements Transport {
       lost: (error) => this.#lost(error),
     };
     this.#part = {
+      source: sourceOf(config),
       fit: (facts) => this.#fit(facts),
       unreadable: (error) => this.#enter({ kind: "failed", reason: error.message, cause: error }),
     };

@@ -65,8 +65,9 @@ export interface ServedFunction {
  * Throws `PLUGIN_RUNTIME_UNSUPPORTED` when the plugin does not support the platform.
  */
 export function serve(plugin: Plugin, options: ServeOptions = {}): ServedFunction {
-  checkRuntime(plugin, options.runtime ?? hostRuntime());
-  const server = new PluginServer(plugin, options);
+  const runtime = options.runtime ?? hostRuntime();
+  checkRuntime(plugin, runtime);
+  const server = new PluginServer(plugin, options, runtime === "workers" ? WORKERS_ATTEMPT_MS : Infinity);
   const fetch: ServedFunction["fetch"] = (request, env = processEnvironment(), context) => {
     const response = server.answer(request, env);
     // A call is finished even if the node has disconnected, because the node repeats the call with the same id.
@@ -75,6 +76,9 @@ export function serve(plugin: Plugin, options: ServeOptions = {}): ServedFunctio
   };
   return { fetch, handler: asLambda((request) => fetch(request)) };
 }
+
+/** Workers cuts work off 30 s after its caller has left, and the call would count as under way for ever. So it ends before, and the node repeats it. */
+const WORKERS_ATTEMPT_MS = 28_000;
 
 class PluginServer {
   readonly #nowMs: () => number;
@@ -86,6 +90,7 @@ class PluginServer {
   constructor(
     private readonly plugin: Plugin,
     private readonly options: ServeOptions,
+    private readonly longestAttemptMs: number,
   ) {
     this.#nowMs = options.nowMs ?? Date.now;
   }
@@ -114,8 +119,13 @@ class PluginServer {
     const leftMs = call.untilMs - Math.max(this.#nowMs(), received.dateMs);
     if (leftMs <= 0) throw new LateCall();
     const services = await this.#servicesOf(received.keyName, env);
-    const signal = timeLimit(Math.ceil(leftMs));
-    const perform = (): Promise<unknown> => performCall(services, call, signal);
+    const signal = timeLimit(Math.ceil(Math.min(leftMs, this.longestAttemptMs)));
+    const perform = async (): Promise<unknown> => {
+      const result = await performCall(services, call, signal);
+      if (signal.aborted && leftMs > this.longestAttemptMs)
+        throw new Error("the attempt took too long for this platform; the node repeats it");
+      return result;
+    };
     // Only calls that change a resource wait for each other.
     if (call.port !== "resource-agent" || isReadOnly(call)) return JSON.stringify(await perform());
     const key = JSON.stringify([received.keyName, call.name, call.resource.name]);

@@ -8,7 +8,7 @@ const MAX_NOTE_BYTES = 16_777_216;
 const unwritten = new Map<string, string>();
 const read = untilChanged(async ([path = ""]) => (await readRegularFile(path, MAX_NOTE_BYTES)) ?? "");
 
-/** Empty if there is no note. Never rejects. */
+/** Empty if there is no note. Rejects only for a shortage. */
 export async function readNote(path: string): Promise<string> {
   return unwritten.get(path) ?? read([path]);
 }

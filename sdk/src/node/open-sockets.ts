@@ -2,6 +2,7 @@
 import { isIPv6, SocketAddress } from "node:net";
 import { endianness } from "node:os";
 import { type Files, LOCAL_FILES } from "@systole/core/files";
+import { isShortage } from "@systole/core/ports";
 
 /** A listening socket of any process. `inode` is its number in /proc/PID/fd. */
 export type OpenSocket =
@@ -58,7 +59,7 @@ export async function listeningRows(
   return (await Promise.all([read(protocol), read(`${protocol}6`)])).flat();
 }
 
-/** Yields a table in pieces, between which other work has its turn. A table that cannot be opened is empty. */
+/** Yields a table in pieces, between which other work has its turn. A table that the kernel lacks is empty. */
 export async function* socketRows(
   table: "tcp" | "tcp6" | "udp" | "udp6",
   files: Files = LOCAL_FILES,
@@ -100,7 +101,9 @@ async function unixListeners(): Promise<readonly OpenSocket[]> {
 }
 
 async function* wholeLines(files: Files, table: string, maxBytes = Infinity): AsyncGenerator<string> {
-  const file = await files.open(`/proc/net/${table}`, "read").catch(() => undefined);
+  const file = await files.open(`/proc/net/${table}`, "read").catch((error: unknown) => {
+    if (isShortage(error)) throw error;
+  });
   if (file === undefined) return;
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(() => file.close());

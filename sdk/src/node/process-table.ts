@@ -1,9 +1,10 @@
 // Reads from /proc which processes run, and which sockets each has open. Processes in other network or pid namespaces are ignored, because they may
-// run the same program with the same paths.
+// run the same program with the same paths. A lack of descriptors is thrown, because it would make every process look ended.
 import { readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
 import { stat as statOfFile } from "node:fs/promises";
 import { uptime } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { isShortage } from "@systole/core/ports";
 
 /** A process. Its start time distinguishes it from a later process with the same pid. */
 export interface ProcessIdentity {
@@ -76,7 +77,8 @@ export function socketInodesOf(pid: number): ReadonlySet<string> | undefined {
       if (inode !== undefined) inodes.add(inode);
     }
     return inodes;
-  } catch {
+  } catch (error) {
+    if (isShortage(error)) throw error;
     return undefined;
   }
 }
@@ -135,7 +137,8 @@ const linkOf = (path: string): string => orElse(() => readlinkSync(path), "");
 function orElse(read: () => string, otherwise: string): string {
   try {
     return read();
-  } catch {
+  } catch (error) {
+    if (isShortage(error)) throw error;
     return otherwise;
   }
 }

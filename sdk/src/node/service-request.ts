@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { createRequire } from "node:module";
 import { connect, isIP } from "node:net";
-import { type Clock, type ServiceRequest, timeLimit, errorText } from "@systole/core/ports";
+import { type Clock, type ServiceRequest, timeLimit, errorText, isShortage } from "@systole/core/ports";
 
 /** HTTP and TLS are loaded at the first check that needs them, so that the daemon starts sooner and stays smaller. */
 const load = createRequire(import.meta.url);
@@ -11,7 +11,7 @@ const load = createRequire(import.meta.url);
 /** The codes that count as success unless others are named. */
 export const USUAL_STATUS: RegExp = /^[23]\d\d$/;
 
-/** Returns why the service does not answer as it should, or undefined. An abort is a problem too. */
+/** Returns why the service does not answer as it should, or undefined. An abort is a problem too. Rejects if this machine is too short of descriptors to ask. */
 export async function requestProblem(
   request: ServiceRequest,
   timeoutMs: number,
@@ -67,6 +67,7 @@ async function connectionProblem(text: string, signal: AbortSignal): Promise<str
     await once(socket, "connect", { signal });
     return undefined;
   } catch (cause) {
+    if (isShortage(cause)) throw cause;
     return `the connection to ${text} ${signal.aborted ? "was not accepted in time" : `failed: ${reasonOf(cause)}`}`;
   } finally {
     socket.destroy();
@@ -102,6 +103,7 @@ export async function askHttp(
   try {
     return await get(url, address, AbortSignal.any([signal, deadline.signal]));
   } catch (cause) {
+    if (isShortage(cause)) throw cause;
     const problem = deadline.signal.aborted
       ? `did not answer within ${timeoutMs} ms`
       : `failed: ${reasonOf(cause)}`;

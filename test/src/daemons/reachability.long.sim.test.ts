@@ -1,7 +1,7 @@
 // Peers ask the address as a client would. Two nodes are the harder case, because the former node cannot ask while it drains.
 import { expect, it } from "vitest";
 import type { SimulatedMachine } from "./machine/machine.js";
-import { applyKeys, joinedWith, refusal, untilProblems } from "./operating.js";
+import { applyKeys, joinedWith, refusal, startDaemon, untilProblems, untilServedBy } from "./operating.js";
 import { ask, saying } from "./results.js";
 import { ADDRESS } from "./simulated-daemons.js";
 
@@ -77,3 +77,25 @@ it.each([2, 3])(
     await expectBack();
   },
 );
+
+it("a group moves on, once to each node, when its node has stopped and peers do not reach it on the next", async () => {
+  const cluster = await joinedWith(3);
+  const { alpha, bravo, charlie, lan } = cluster;
+  for (const machine of cluster.machines) listenOn(machine, [80]);
+  await alpha.must("restart nginx");
+  await cluster.pass(30_000);
+  const open = lan.drop((_from, to, port) => to !== "alpha" && port === "tcp/80");
+  await alpha.must("stop --yes");
+  await untilServedBy(cluster, "bravo");
+  await untilServedBy(cluster, "charlie");
+  await cluster.pass(120_000);
+  expect(cluster.servers()).toEqual(["charlie"]);
+  startDaemon(alpha);
+  await untilServedBy(cluster, "alpha");
+  open();
+  await cluster.pass(120_000);
+  expect(await charlie.systole("move web bravo")).toMatchObject(refusal("systole cleanup web"));
+  await bravo.must("cleanup web");
+  await untilProblems(cluster, []);
+  await charlie.must("move web bravo");
+});

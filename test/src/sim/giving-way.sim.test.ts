@@ -1,6 +1,14 @@
-// The idle node stops while no node can reach the witness: the active node must serve on, and stay the only one.
+// Nodes stop, so that the others would have no quorum: the active node must serve on, and stay the only one.
+import type { QuorumAnswer, QuorumQuestion } from "@systole/core/ports";
 import { beforeEach, describe, expect, it } from "vitest";
-import { newWitness, SimulatedCluster } from "./simulated-cluster.js";
+import {
+  bootServing,
+  longestMs,
+  newWitness,
+  notOneServes,
+  SimulatedCluster,
+  twoServe,
+} from "./simulated-cluster.js";
 
 describe("a node that stopped while the witness was away", () => {
   let cluster: SimulatedCluster;
@@ -41,5 +49,49 @@ describe("a node that stopped while the witness was away", () => {
     expect(cluster.serving()).toEqual([]);
     cluster.fenceBy("cluster1", "fence-confirm", "master");
     cluster.until(() => cluster.serving().join() === "cluster1", 20_000, "it serves");
+  });
+});
+
+describe.each([3, 4, 5])("the last of %i nodes with a majority", (count) => {
+  const others = Array.from({ length: count - 1 }, (_, at) => `cluster${at + 1}`);
+  const quorum = ({ nodes, alive }: QuorumQuestion): QuorumAnswer =>
+    alive.length * 2 > nodes.length ? { kind: "granted" } : { kind: "denied" };
+  let cluster: SimulatedCluster;
+
+  beforeEach(() => {
+    cluster = bootServing({ nodes: ["master", ...others], isolation: "release", failback: "off", quorum });
+  });
+
+  function stopOthers(): void {
+    for (const name of others) {
+      cluster.stop(name);
+      expect(longestMs(cluster, 3000, notOneServes)).toBe(0);
+      expect(cluster.left.has(name)).toBe(true);
+    }
+  }
+
+  it("stays the only one when the others return behind a partition", () => {
+    stopOthers();
+    cluster.isolate("master");
+    for (const name of others) cluster.start(name);
+    expect(longestMs(cluster, 20_000, twoServe)).toBe(0);
+    expect(cluster.serving()).toEqual(["master"]);
+    cluster.heal();
+    expect(longestMs(cluster, 5000, notOneServes)).toBe(0);
+    // The votes are back with their nodes.
+    cluster.isolate("master");
+    expect(longestMs(cluster, 10_000, twoServe)).toBe(0);
+    expect(cluster.serving()).toEqual(["cluster1"]);
+  });
+
+  it("serves on when the others stop at the same moment", () => {
+    for (const name of others) cluster.stop(name);
+    expect(longestMs(cluster, 10_000, notOneServes)).toBe(0);
+  });
+
+  it("stops when the others fail", () => {
+    for (const name of others) cluster.kill(name, true);
+    cluster.run(5000);
+    expect(cluster.serving()).toEqual([]);
   });
 });

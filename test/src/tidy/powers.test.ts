@@ -40,6 +40,7 @@ describe("the published code", () => {
       "daemon/src/features/plugin/pack-plugin.ts",
       "daemon/src/features/wire/sniff.ts",
       "daemon/src/kit/external-command.ts",
+      "daemon/src/linux/daemon-host.ts",
       "daemon/src/linux/log.ts",
       "daemon/src/linux/machine.ts",
       "daemon/src/linux/processes.ts",

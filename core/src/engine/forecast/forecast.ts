@@ -11,11 +11,12 @@ import type {
   VotingRule,
 } from "../../ports/index.js";
 import { indexOf } from "../lookups.js";
+import { cannotServe } from "../reason.js";
 import { changedRecord } from "../record/change-record.js";
 import { isMaintainedOn } from "../record/maintained.js";
 import type { CopyForecast, CopyLoss } from "../replication/forecast.js";
 import type { Work } from "../rules/allocation.js";
-import { groupNames } from "../rules/situation.js";
+import { groupNames, type Obstacle } from "../rules/situation.js";
 import type { Hindrance, Loss, Outlook, Placer } from "./outlook.js";
 import { goneAfter, prospectsOf, type Prospects, type QuorumRules, type Standpoint } from "./survivors.js";
 
@@ -62,6 +63,7 @@ export class Forecaster {
   /** A peer that reaches more nodes than this one. Only its forecast counts on them. */
   readonly betterPlaced: string | undefined;
   private readonly standpoints: readonly Standpoint[];
+  private readonly copyObstacles: readonly Obstacle[];
 
   constructor(
     private readonly picture: Picture,
@@ -80,6 +82,9 @@ export class Forecaster {
       (one, other) => other.present.length - one.present.length,
     );
     this.betterPlaced = widest.present.length > present.length ? widest.node : undefined;
+    this.copyObstacles = views.flatMap(({ copyOf: group, obstacles = [] }) =>
+      group === undefined ? [] : obstacles.map((one) => ({ ...one, group })),
+    );
     const viewsOf = indexOf(views.filter(serves), ({ key, copyOf = key }) => [copyOf]);
     this.names = [...present.toSorted(), ...quorum.votings.flatMap((voting) => voting?.witnesses ?? [])];
     this.served = new Map(
@@ -100,6 +105,7 @@ export class Forecaster {
       record.maintenance,
       placer.known,
       early,
+      this.copyObstacles,
       [...this.served],
       copies,
     ];
@@ -169,7 +175,8 @@ export class Forecaster {
         ) ??
         (nodes.length === 0
           ? (unplaced ?? noStartOn.get(all[0] ?? "") ?? inMaintenance(all))
-          : (this.unheard({ group, servedBy, nodes }, needs.map(forecastOf)) ??
+          : (this.obstacleOn(nodes, group) ??
+            this.unheard({ group, servedBy, nodes }, needs.map(forecastOf)) ??
             (nodes.every((node) => isMaintainedOn(node, group, record))
               ? notRestarted(lostHolder)
               : undefined)));
@@ -186,6 +193,14 @@ export class Forecaster {
       return forecast;
     };
     return [...this.served.keys()].map(forecastOf);
+  }
+
+  /** Placement ignores the obstacle of a copy, such as a failed check with a weight. Clients may get no answer there all the same. */
+  private obstacleOn(nodes: readonly string[], group: string): Hindrance | undefined {
+    const found = this.copyObstacles.filter((one) => one.group === group && nodes.includes(one.node));
+    const [first] = found;
+    if (first === undefined || found.length < nodes.length) return undefined;
+    return { cause: "obstacle", why: cannotServe(first.node, first.reason).text };
   }
 
   /** A node starts a group only when it hears that the groups before it run. */

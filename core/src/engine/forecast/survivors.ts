@@ -1,6 +1,7 @@
 // What the nodes that survive some losses would be permitted to do: to serve, to start groups, and to commit to the cluster record.
 import type { IsolationPolicy, VotingRule } from "../../ports/index.js";
 import { isMajority } from "../consensus/rules.js";
+import { type Promises, votesOf } from "../isolation/promises.js";
 import { rowFor, sightOf, type Verdict, verdictOfPings } from "../isolation/table.js";
 import { nameOfVoter, quorumFor, type Roll } from "../record/voters.js";
 import type { Hindrance, Loss } from "./outlook.js";
@@ -24,6 +25,8 @@ export interface Standpoint {
   readonly relayed?: readonly string[] | undefined;
   /** Nodes that have left, and do not count until they return. */
   readonly gaveWay: readonly string[];
+  /** Those of them that have left their vote behind. Absent: none. */
+  readonly promises?: Promises | undefined;
   readonly roll: Roll;
   /** Why a quorum does not answer. */
   readonly silence?: string | undefined;
@@ -169,9 +172,18 @@ function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
   const members = side.members.filter((name) => !deleted.includes(name));
   const present = new Set(side.present);
   const left = members.filter((name) => present.has(name) && !gone.includes(name));
-  const { verdict, why, isLease = false } = answerTo(left, members, gone, side);
-  const givesWay = verdict === "unreachable" && isolation === "release";
-  const gaveWay = [...side.gaveWay, ...(givesWay ? namesOf(losses, "stopped") : [])];
+  const stopped = namesOf(losses, "stopped");
+  const answerWith = (nodes: readonly string[], promises: Promises): QuorumVerdict =>
+    answerTo(votesOf(nodes, promises), members, gone, side);
+  // Nodes stop before the other losses happen.
+  const staying = members.filter((name) => present.has(name) && !stopped.includes(name));
+  const { promises: before = [] } = side;
+  const isOutvoted = answerWith(staying, before).verdict === "denied" && side.winner === undefined;
+  const givesWay =
+    isolation === "release" && (isOutvoted || answerWith(left, before).verdict === "unreachable");
+  const promises = [...before, ...(givesWay ? stopped : []).map((name) => [name, staying] as const)];
+  const { verdict, why, isLease = false } = answerWith(left, promises);
+  const gaveWay = [...side.gaveWay, ...(givesWay ? stopped : [])];
   const counted = members.filter((name) => !gaveWay.includes(name) || left.includes(name));
   const sight = sightOf(counted.length - 1, left.length - 1, gaveWay.length > 0);
   const quorum = side.votings.length > 0 ? verdict : verdictOfPings(side.pinged, sight);

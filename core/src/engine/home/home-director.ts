@@ -25,8 +25,8 @@ import { LACKS_RECORD, newOwnerWaits } from "../settings/record-applier.js";
 
 export interface HomeDirectorInit {
   readonly record: () => ClusterRecord;
-  /** This node may lack confirmed changes of the record. */
-  readonly lacksRecord: (world: World) => boolean;
+  /** This node may lack confirmed changes of the record, and must not decide about a group of that kind. */
+  readonly lacksRecord: (world: World, isStateless?: boolean) => boolean;
   /** The node has this record, and uses the configuration in it. */
   readonly follows: (node: string) => boolean;
 }
@@ -61,7 +61,7 @@ export class HomeDirector implements Director {
   nextClaim(group: GroupFacts, world: World): NextClaim {
     const { record } = this;
     if (isMaintained(group.key, record)) return { waiting: LEFT_ALONE };
-    if (this.lacksRecord && !world.leaving) return { waiting: LACKS_RECORD };
+    if (this.lacksRecordFor(group, world) && !world.leaving) return { waiting: LACKS_RECORD };
     const { owner = "" } = group.claim;
     if (owner === world.self && record.modes[owner] === "maintenance" && !world.leaving)
       return { waiting: inMode(owner, "maintenance") };
@@ -81,8 +81,12 @@ export class HomeDirector implements Director {
     const mustStop = bar !== undefined && (!runningHere || firstInLine(group, world, record) === undefined);
     const forbidden = disabled(key, record) ?? (mustStop ? bar : undefined);
     if (forbidden !== undefined || runningHere) return forbidden;
-    if (this.lacksRecord) return LACKS_RECORD;
+    if (this.lacksRecordFor(group, world)) return LACKS_RECORD;
     return this.init.follows(world.self) ? undefined : LACKS_CONFIGURATION;
+  }
+
+  private lacksRecordFor({ isStateless }: GroupFacts, world: World): boolean {
+    return this.lacksRecord && this.init.lacksRecord(world, isStateless);
   }
 
   newOwnerWaits(group: GroupClaim, self: string): boolean {

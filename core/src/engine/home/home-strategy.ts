@@ -60,7 +60,8 @@ export class HomeStrategy extends PlacementStrategy {
     this.moves = new OperatorMoves(emit);
     this.director = new HomeDirector({
       record: () => this.record(),
-      lacksRecord: (world) => this.suspension === undefined && this.lacksRecord(world),
+      lacksRecord: (world, isStateless) =>
+        this.suspension === undefined && this.lacksRecord(world, isStateless),
       follows: (node) =>
         node === init.self
           ? !this.agreed.isBehind()

@@ -13,6 +13,7 @@ import type {
 } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import type { Lease } from "../watchdog/lease.js";
+import { type Promises, votesOf } from "./promises.js";
 import { QuorumPoll } from "./quorum-poll.js";
 import {
   type Row,
@@ -174,11 +175,12 @@ export class IsolationWatch {
       .flatMap(({ answer }) => (answer.kind === "denied" ? (answer.holder ?? []) : []))[0];
   }
 
-  /** Whether the quorum answers this node once the leaving nodes are gone. Undefined: not known yet. */
+  /** Whether this node can get the quorum once the leaving nodes are gone. One of them may still hold the lease of a witness. Undefined: not known yet. */
   quorumAnswers(nowMs: number): boolean | undefined {
     if (this.poll === undefined) return this.pinged !== false;
     const verdict = this.poll.verdict(nowMs);
-    return verdict === "asked" ? undefined : verdict !== "unreachable";
+    if (verdict === "denied") return this.leaseHolder() !== undefined;
+    return verdict === "asked" ? undefined : verdict === "granted";
   }
 
   /** `silently`: report no event, because the result only decides about fencing. */
@@ -196,7 +198,8 @@ export class IsolationWatch {
     const patience = this.racesForLease() ? this.patienceInRace : this.patience;
     const seen = observe(this.init.lease?.counted(counted) ?? counted, ears, patience, watched, nowMs);
     const abstains = watched.idle && this.init.record?.abstains() === true;
-    this.poll?.tick(seen.doubtful && !abstains, seen.certain, watched.idle, nowMs);
+    const votes = votesOf([this.init.self, ...seen.certain], watched.promises).slice(1);
+    this.poll?.tick(seen.doubtful && !abstains, votes, watched.idle, nowMs);
     const quorum = this.verdict(seen, nowMs);
     this.grantedSinceMs = quorum === "granted" ? (this.grantedSinceMs ?? nowMs) : undefined;
     const situation: Situation = {
@@ -341,7 +344,9 @@ interface Watched {
   /** Peers that are heard but are leaving. The quorum is asked in advance whether it is granted without them. */
   readonly leaving: ReadonlySet<string>;
   /** Peers that have left and promised to start nothing before they hear this node. They do not count. */
-  readonly gaveWay: ReadonlySet<string>;
+  readonly gaveWay: ReadonlyMap<string, unknown>;
+  /** Those of them that have left their vote behind. */
+  readonly promises: Promises;
   /** This node has made such a promise itself, and has not heard a ready peer since. */
   readonly hasGivenWay: boolean;
 }
@@ -351,7 +356,8 @@ export const UNWATCHED: Watched = {
   idle: false,
   deaf: new Set(),
   leaving: new Set(),
-  gaveWay: new Set(),
+  gaveWay: new Map(),
+  promises: [],
   hasGivenWay: false,
 };
 

@@ -293,7 +293,7 @@ export class GroupClaim {
       this.failureReason = `${failure.resource}: ${failure.reason}`;
       return true;
     }
-    if (failure === undefined || isStarted) this.forgetFailure();
+    if (failure === undefined || (isStarted && !this.runner.isPaused())) this.forgetFailure();
     return false;
   }
 
@@ -314,6 +314,13 @@ export class GroupClaim {
     const { obstacle, spec, runner } = this;
     if (obstacle === undefined || spec.copyOf !== undefined || runner.isMaintained()) return false;
     return spec.resources.some(({ name, isAddress }) => isAddress === true && name === obstacle.resource);
+  }
+
+  /** Another node owns this stateless group, and it is not handed over. */
+  isAwaitedElsewhere(self: string): boolean {
+    const { spec, claim, runner } = this;
+    if (spec.isStateless !== true || (claim.owner ?? self) === self || !this.runningHere()) return false;
+    return !runner.handover.releases() && !runner.isMaintained();
   }
 
   forgetFailure(): void {

@@ -6,7 +6,7 @@ import type { NodeView, PolicyInit, PolicyInput, PolicyOutput, PolicyView } from
 import { fenceMessage } from "../fencing/fence-message.js";
 import type { FencingCases } from "../fencing/fencing.js";
 import type { Load, WatchdogFencing } from "../fencing/watchdog-fencing.js";
-import type { IsolationWatch, Standing } from "../isolation/isolation.js";
+import { type IsolationWatch, patienceOf, type Standing } from "../isolation/isolation.js";
 import { LIMITS } from "../limits.js";
 import { hasLeft } from "../nodes.js";
 import type { Protocol } from "../protocol.js";
@@ -25,7 +25,7 @@ import { raceAgainst, SilentNodes } from "./silent-nodes.js";
 import { Suspicion } from "./suspicion.js";
 import { UnreadablePeers } from "./unreadable-peers.js";
 import { viewOf } from "./view.js";
-import { mayRunBeside, standsBy } from "./warm-standby.js";
+import { standsBy } from "./warm-standby.js";
 import { deadAmong, PeerReports, pingsOf, unheardAmong, type World, worldOf } from "./world.js";
 
 export class Ownership implements Protocol {
@@ -149,7 +149,8 @@ export class Ownership implements Protocol {
   judgeIsolation(nodes: readonly NodeView[], nowMs: number): Standing {
     const { reports, givingWay, isIdle: idle } = this;
     const [deaf, hasGivenWay] = [reports.notHearingThisNode(nowMs), givingWay.to.length > 0];
-    const watched = { idle, deaf, leaving: reports.leaving, gaveWay: givingWay.by, hasGivenWay };
+    const [gaveWay, promises] = [givingWay.by, givingWay.promises(nodes)];
+    const watched = { idle, deaf, leaving: reports.leaving, gaveWay, promises, hasGivenWay };
     return this.init.isolation.step(nodes, watched, nowMs);
   }
 
@@ -227,6 +228,7 @@ export class Ownership implements Protocol {
     this.givingWay.hear(input.from, report);
     this.suspicion.hear(input.from, report, nodes);
     this.accusations.heard(before, report, nodes);
+    for (const name of this.accusations.heardAgain()) this.givingWay.returned(name);
     if ([...report.groups.values()].some(({ fence }) => fence)) this.init.fencing.asked(input.from, nowMs);
     else this.init.fencing.recovered(input.from);
     for (const group of this.groups) {
@@ -300,7 +302,8 @@ export class Ownership implements Protocol {
       this.suspicion.couldTake(group, nowMs) ? { ...group.report(), early: true } : group.report();
     const groups = new Map(this.groups.map((group) => [group.spec.key, reportOf(group)]));
     const [ready, alone] = [nodes[0]?.state === "active" && !this.leaving, !this.standing.serves];
-    const unheard = [...new Set([...unheardAmong(nodes), ...this.standing.missing])];
+    const ignored = this.givingWay.withheldFrom(nodes);
+    const unheard = [...new Set([...unheardAmong(nodes), ...this.standing.missing, ...ignored])];
     const quorum = this.reports.leaving.size === 0 ? undefined : this.init.isolation.quorumAnswers(nowMs);
     this.outlet.publish({
       ready,
@@ -397,7 +400,7 @@ class GroupDecisions {
 
   constructor(
     private readonly groups: readonly GroupClaim[],
-    private readonly init: Pick<OwnershipInit, "director" | "emit"> & {
+    private readonly init: Pick<OwnershipInit, "policy" | "director" | "emit"> & {
       readonly early: EarlyRules;
       readonly suspicion: Suspicion;
     },
@@ -483,24 +486,38 @@ class GroupDecisions {
       return true;
     }
     if (decision.wish === "run" && group.runner.wanted() !== "run") group.forgetFailure();
-    const isAwaited = decision.wish === "stop" && group.isUnreachable() && group.runningHere();
-    if (isAwaited && mayRunBeside(group, director)) group.runner.standby.leaveRunning();
+    if (decision.wish === "stop") this.limitStop(group, world);
     group.runner.want(decision.wish, nowMs, this.isUrgent(group, world));
     group.runner.standBy(decision.wish === "stop" && standsBy(group, facts, world, director), nowMs);
     return false;
   }
 
-  /** No user reaches the group, or another node may run it already, or soon. The latter does not apply to a joining node, which hears no peer at first. */
-  private isUrgent(group: GroupClaim, { self, active, standing, peers }: World): boolean {
+  /** Without fencing, nothing but the end of its processes keeps an exclusive group from running twice. */
+  private limitStop(group: GroupClaim, world: World): void {
+    const { fencing, keepaliveMs, deadMs, quorum = false } = this.init.policy;
+    if (fencing || deadMs === undefined || group.spec.isStateless === true) return;
+    const untilTakeoverMs = deadMs - patienceOf(keepaliveMs, deadMs, quorum).silentAfterMs;
+    if (mayRunElsewhere(group, world) && group.runner.state() !== "stopped")
+      group.runner.urgent.limitTo(world.nowMs + untilTakeoverMs - LIMITS.urgentStopMs);
+  }
+
+  /** No user reaches the group, or another node may run it already, or only waits for the addresses. */
+  private isUrgent(group: GroupClaim, world: World): boolean {
+    const { self, peers } = world;
     // Maintenance protects the group on its owner, and not what is left of it on a former owner.
     const owner = group.runner.isMaintained()
       ? peers.find(({ name }) => name === group.claim.owner)
       : undefined;
     if (["started", "stopping"].includes(owner?.report?.groups.get(group.spec.key)?.state ?? "")) return true;
     if (group.runner.handover.isIn("yielding", "holding")) return false;
-    if (group.isContested() || (active && !standing.serves) || group.isUnreachable()) return true;
+    if (mayRunElsewhere(group, world) || group.isUnreachable() || group.isAwaitedElsewhere(self)) return true;
     return this.init.director.newOwnerWaits(group, self);
   }
+}
+
+/** Now or soon. That does not hold for a joining node, which hears no peer at first. */
+function mayRunElsewhere(group: GroupClaim, { active, standing }: World): boolean {
+  return group.isContested() || (active && !standing.serves);
 }
 
 /** Asks to be fenced when this node has lost control of a resource. Without configured fence devices it reports that nothing can be done. */

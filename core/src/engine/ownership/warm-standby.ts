@@ -23,7 +23,7 @@ export function standsBy(group: GroupClaim, facts: GroupFacts, world: World, dir
 }
 
 /** Other groups rely on the reported state of one that they are constrained with, so its services must not run while it counts as stopped. */
-export function mayRunBeside(group: GroupClaim, director: Director): boolean {
+function mayRunBeside(group: GroupClaim, director: Director): boolean {
   const { spec, runner } = group;
   if (spec.warm === false || spec.copyOf !== undefined) return false;
   return runner.handover.services().length > 0 && !director.isConstrained(group);

@@ -184,11 +184,12 @@ export abstract class PlacementStrategy implements RecordFacts {
     return Object.keys(this.keeper.roll().voters).some((id) => nameOfVoter(id) === node);
   }
 
-  /** This node may lack confirmed changes, so it must decide nothing. */
-  protected lacksRecord({ peers, standing }: World): boolean {
+  /** This node may lack confirmed changes, so it must not decide. If no one is left to ask, a stateless group is better served by an older record than not at all. */
+  protected lacksRecord({ peers, standing }: World, isStateless = false): boolean {
     // With these rules the operator has chosen to serve although the quorum does not answer.
     const reliesOnQuorum = standing.take !== "no" && standing.rule !== "held" && standing.rule !== "fencing";
-    return (reliesOnQuorum && this.keeper.mustCatchUp()) || this.keeper.isBehind(reachedAmong(peers));
+    const waits = this.keeper.mustCatchUp() && !(isStateless && this.keeper.hasForgetfulWitnesses());
+    return (reliesOnQuorum && waits) || this.keeper.isBehind(reachedAmong(peers));
   }
 
   protected scores(): PlacementStatus["scores"] {

@@ -79,6 +79,13 @@ export class ByConsensus {
     return !this.isCurrent && (this.hasBegun() || this.replica.witnesses.all.length > 0);
   }
 
+  /** The witnesses answer, but have lost their stores, so only the missing nodes could tell what was committed. */
+  hasForgetfulWitnesses(): boolean {
+    const { all } = this.replica.witnesses;
+    const voters = this.taken?.voters ?? {};
+    return all.length > 0 && this.isInForce() && all.every(({ report }) => report && !(report.id in voters));
+  }
+
   /** The leader, if a quorum supports it. */
   writer(): string | undefined {
     const { self, peers } = this.init.around;

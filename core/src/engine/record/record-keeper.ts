@@ -117,6 +117,11 @@ export class RecordKeeper {
     return this.consensus.mustCatchUp();
   }
 
+  /** As `ByConsensus.hasForgetfulWitnesses`. */
+  hasForgetfulWitnesses(): boolean {
+    return this.consensus.hasForgetfulWitnesses();
+  }
+
   /** A witness answers, and that is not enough to catch up. */
   cannotCatchUp(): boolean {
     const { consensus, around, nowMs, stalledAtMs } = this;
@@ -413,7 +418,7 @@ export class RecordKeeper {
     // A node without a quorum says so already.
     if (around.situation.isApart) return undefined;
     if (nowMs >= this.stalledAtMs && consensus.mustCatchUp())
-      return `this node may have missed changes of the cluster record, so it starts no group: ${this.whyNot()}; ${this.wayOut()}`;
+      return `this node may have missed changes of the cluster record, so it starts no ${consensus.hasForgetfulWitnesses() ? "exclusive " : ""}group: ${this.whyNot()}; ${this.wayOut()}`;
     if (nowMs >= this.stalledAtMs && consensus.hasBegun())
       return `no setting can be changed: ${this.whyNot()}; ${this.wayOut()}`;
     const witness = consensus.replica.witnesses.all.find(

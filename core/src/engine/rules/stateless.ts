@@ -14,8 +14,9 @@ import { groupNames, isClone } from "./situation.js";
 export function withKinds(groups: readonly GroupSpec[], rules?: PlacementRules): readonly GroupSpec[] {
   const bound = rules === undefined ? new Set<string>() : boundGroups(rules);
   return groups.map((group) => {
+    if (bound.has(group.key)) return { ...group, isBound: true };
     const mayRunTwice = group.resources.every(({ canHandOver }) => canHandOver === true);
-    return mayRunTwice && !bound.has(group.key) ? { ...group, isStateless: true } : group;
+    return mayRunTwice ? { ...group, isStateless: true } : group;
   });
 }
 

@@ -7,7 +7,7 @@
 // | either with `pausedBy`    | it was stopped on purpose      | doubt; resumed when that ends, and failed after `LIMITS.longestPauseMs` |
 // | `error`                   | this one check went wrong      | doubt; failed if the next check does not succeed either                 |
 // | `timeout`, `not-here`     | no check could be completed    | doubt; failed after `graceMs`                                           |
-// | `unknown`                 | something else does not answer | doubt, for as long as it lasts: no remedy on this node would help       |
+// | `unknown`                 | it could not be checked        | doubt, for as long as it lasts: no remedy on this node would help       |
 //
 // In doubt nothing is started or stopped, no failure is counted, and the resource is checked again.
 import type { OperationResult, RecoveryRules } from "../../ports/index.js";
@@ -19,6 +19,8 @@ export interface Doubt {
   /** When the first answer of this kind came. */
   readonly sinceMs: number;
   readonly reason: string;
+  /** Of a pause: nothing of the resource runs. */
+  readonly isStopped?: true;
 }
 
 export type Diagnosis =
@@ -41,7 +43,7 @@ export function diagnose(
     const pauseMs = before?.kind === kind ? pauseAfter(nowMs - sinceMs, kind) : 0;
     return {
       kind: "doubt",
-      doubt: { kind, sinceMs, reason },
+      doubt: { kind, sinceMs, reason, ...(result.ok && result.state === "stopped" && { isStopped: true }) },
       checkAtMs: Math.min(nowMs + pauseMs, sinceMs + limitMs),
     };
   };

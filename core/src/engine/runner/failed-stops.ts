@@ -1,6 +1,6 @@
 // Counts the failed stops of a group on this node. They decide when the stop is tried again, and when the node has lost control of the group.
 import { LIMITS } from "../limits.js";
-import type { Member } from "./member.js";
+import type { Failure, Member } from "./member.js";
 import type { MemberEvent } from "./recovery.js";
 
 export class FailedStops {
@@ -23,10 +23,11 @@ export class FailedStops {
   }
 
   /** Returns the pause before the next attempt. Undefined: this attempt has failed already. */
-  failed(member: Member, reason: string): number | undefined {
+  failed(member: Member, { reason, isShortage }: Failure): number | undefined {
     if (this.isCounted) return undefined;
     this.isCounted = true;
-    this.attempts += 1;
+    // A stop that could not even begin says nothing about the resource.
+    if (isShortage !== true) this.attempts += 1;
     const retryInMs = this.attempts > LIMITS.stopRetries ? LIMITS.stuckStopRetryMs : LIMITS.stopRetryMs;
     this.event("resource.stop-failed", member, { reason, attempt: this.attempts, retryInMs });
     return retryInMs;

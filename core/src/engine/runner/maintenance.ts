@@ -1,4 +1,5 @@
-// Maintenance of one group on this node: nothing is started or stopped, and requests are kept until it ends.
+// Maintenance of one group on this node: nothing is started or stopped, and requests are kept until it ends. The exception is an address that Systole
+// itself has removed from a group that runs: it is put back.
 import type { RunState } from "../../ports/index.js";
 import type { Member } from "./member.js";
 import { firstOf, isUnknown, lastOf, type NextStep, stepOf } from "./operation.js";
@@ -15,6 +16,8 @@ export class Maintenance {
   later: { readonly wish: Wish; readonly urgent: boolean } | undefined;
   /** Resources that may have been started or stopped by hand: their status is checked before anything else is done. */
   private readonly doubted = new Set<string>();
+  /** The addresses to put back. */
+  private missing: readonly Member[] = [];
 
   constructor(
     private readonly members: readonly Member[],
@@ -27,14 +30,13 @@ export class Maintenance {
 
   /**
    * The group should run, and does, although this daemon has not started it. It is adopted, so that the groups that need it can start. Its addresses
-   * may have gone with the last daemon: then it counts as a group that had to stop, and resumes.
+   * may have gone with the last daemon, or with the quorum.
    */
   adopts(): boolean {
     if (!this.applies() || this.later?.wish !== "run") return false;
     const missing = this.members.filter(({ state }) => state !== "started");
-    if (!missing.every(({ isAddress, state }) => this.resumes && isAddress && state === "stopped"))
-      return false;
-    this.hadToStop = missing.length > 0;
+    if (!missing.every(({ isAddress, state }) => isAddress && state === "stopped")) return false;
+    this.missing = missing;
     return true;
   }
 
@@ -58,6 +60,7 @@ export class Maintenance {
   takeLater(): Maintenance["later"] {
     const { later } = this;
     this.later = undefined;
+    this.missing = [];
     return later;
   }
 
@@ -80,6 +83,8 @@ export class Maintenance {
 
   /** A daemon that starts during maintenance checks each resource once, because no other node starts a group that may run here. */
   nextStep(): NextStep {
-    return stepOf(firstOf(this.members, isUnknown), "look");
+    const { missing } = this;
+    this.missing = [];
+    return stepOf(missing, "start") ?? stepOf(firstOf(this.members, isUnknown), "look");
   }
 }

@@ -114,7 +114,7 @@ export class CurrentOperations {
   begin(
     members: readonly Member[],
     step: ResourceStep,
-    { early = false, ...ofStops }: Pick<AgentOrder, "urgent" | "restarts" | "early"> = {},
+    { early = false, ...ofStops }: Pick<AgentOrder, "urgent" | "killAfterMs" | "restarts" | "early"> = {},
   ): void {
     const how = {
       ...((step === "stop" || step === "quit") && ofStops),
@@ -182,12 +182,8 @@ export class CurrentOperations {
     return rules.operationTimeoutMs[limitOf(action)] ?? this.init.timeoutMs[limitOf(action)];
   }
 
-  private ask(
-    member: Member,
-    action: AgentAction,
-    id: number,
-    { urgent, restarts, handover, standby, monitor, early, endsForwarding }: Partial<AgentOrder> = {},
-  ): void {
+  private ask(member: Member, action: AgentAction, id: number, options: Partial<AgentOrder> = {}): void {
+    const { urgent, killAfterMs, restarts, handover, standby, monitor, early, endsForwarding } = options;
     const limited = handover ? "start" : action;
     const isDefault = limited !== "drain" && member.rules.operationTimeoutMs[limitOf(limited)] === undefined;
     const order = {
@@ -202,6 +198,7 @@ export class CurrentOperations {
       kind: "agent.run",
       ...order,
       ...how,
+      ...(killAfterMs !== undefined && { killAfterMs }),
       ...(standby && { standby }),
       ...(monitor && { monitor }),
       ...(early && member.isAddress && { early }),

@@ -129,6 +129,12 @@ export class Recovery {
     return this.stops.size > 0;
   }
 
+  /** The failure whose restart still waits for a stop. A resource that a change has just added does not count, because that change is undone. */
+  awaitedStop(): Pick<Trouble, "member" | "sinceMs"> | undefined {
+    const { trouble } = this;
+    return trouble !== undefined && this.hasStops() && !this.isAdded(trouble.member) ? trouble : undefined;
+  }
+
   mustStop(member: Member): boolean {
     return this.stops.has(member);
   }

@@ -9,9 +9,11 @@ import type {
   ResourceView,
   RunState,
 } from "../../ports/index.js";
+import { LIMITS } from "../limits.js";
 import { isAmong } from "../lookups.js";
 import { Adoption } from "./adoption.js";
 import { FailedStops, stuckText } from "./failed-stops.js";
+import { GivingUp } from "./giving-up.js";
 import { Handover, type Stage } from "./handover.js";
 import { Looks } from "./looks.js";
 import { Maintenance, type Wish } from "./maintenance.js";
@@ -36,11 +38,13 @@ export interface RunnerInit extends OperationInit {
 
 export class Runner {
   key: string;
+  private kind: Pick<GroupSpec, "isStateless" | "isBound">;
   private readonly members: Member[];
   private wish: Wish = "stop";
-  private readonly urgent: UrgentStop;
+  readonly urgent: UrgentStop;
   private readonly operation: CurrentOperations;
   private readonly failedStops: FailedStops;
+  private readonly givingUp: GivingUp;
   /** A failed stop, or a `look` that has left doubt, is repeated at this time. */
   private retryAtMs: number | undefined;
   /** Set when a start failed. After a failed first start the group is stopped, and must be told to run again; a failed restart is retried. */
@@ -59,6 +63,7 @@ export class Runner {
   constructor(private readonly init: RunnerInit) {
     const { group, attribute = () => undefined } = init;
     this.key = group.key;
+    this.kind = group;
     this.operation = new CurrentOperations(init);
     // The state before this node restarted is unknown: each resource is checked, and stopped if it runs, before anything else.
     this.members = group.resources.map((resource) => new Member(resource));
@@ -73,6 +78,7 @@ export class Runner {
     this.standby = new WarmStandby(this.members, this.handover, this.operation, event);
     this.recovery = new Recovery(this.members, event, init.movesAfter, (one) => this.trials.isAdded(one));
     this.failedStops = new FailedStops(init.canFence === true, event);
+    this.givingUp = new GivingUp(this.members, this.recovery, this.operation);
     this.promotion = new Promotion({ recovery: this.recovery, event, shouldRun, attribute });
     const { members, adoption, maintenance, promotion, recovery, replacement, trials, handover } = this;
     const cannotRunHere = this.startFailed.bind(this);
@@ -89,7 +95,9 @@ export class Runner {
       standby: this.standby,
       shouldRun,
       urgent: this.urgent,
-      allStarted: () => (this.startFailure = undefined),
+      allStarted: () => {
+        if (!this.isPaused()) this.startFailure = undefined;
+      },
     });
     if (init.promotable === true) this.promotion.enable(group);
     this.promotion.follow(this.members);
@@ -100,7 +108,7 @@ export class Runner {
   /**
    * Tells the group to run or to stop, and cancels a running operation that works against that. `urgent`: another node may run the group already, so
    * a stop waits for nothing, and a normal stop that is running is repeated as urgent. In maintenance the request is kept for later, except for an
-   * urgent stop of a group that runs.
+   * urgent stop of a group that runs. Of a stateless group that takes only the addresses.
    */
   want(wish: Wish, nowMs: number, urgent = false): void {
     if (wish === "stop") this.promotion.forgetWish();
@@ -112,6 +120,8 @@ export class Runner {
       return this.advance(nowMs);
     }
     this.maintenance.later = undefined;
+    if (wasMaintained && this.kind.isStateless === true && !this.maintenance.resumes)
+      return this.withdraw(nowMs);
     if (wasMaintained) {
       this.maintenance.hadToStop = true;
       this.retryAtMs = undefined;
@@ -119,6 +129,14 @@ export class Runner {
     this.changeWish(wish, nowMs, urgent);
     if (wasMaintained) this.advance(nowMs);
     if (wish === "stop") this.operation.cancel(["promote"]);
+  }
+
+  /** Removes the addresses, and leaves the services as they are. */
+  private withdraw(nowMs: number): void {
+    this.wish = "stop";
+    this.adoption.underWay = false;
+    this.urgent.turn(true, nowMs);
+    this.urgent.removeAddresses();
   }
 
   /** An earlier daemon of this node has left the group running. */
@@ -149,6 +167,7 @@ export class Runner {
     if (wish === "stop") return this.replacement.endTrials(nowMs);
     this.startFailure = undefined;
     this.failedStops.forget();
+    this.givingUp.forget();
     for (const member of this.members) member.confirmed = false;
   }
 
@@ -193,6 +212,7 @@ export class Runner {
   change(group: GroupSpec, former: Readonly<Record<string, string>>, nowMs: number): void {
     const { key, resources } = group;
     this.key = key;
+    this.kind = group;
     this.promotion.rename(former);
     if (this.init.promotable === true) this.promotion.enable(group);
     if (!this.replacement.plan(resources, former, nowMs)) return;
@@ -248,7 +268,10 @@ export class Runner {
   tick(nowMs: number): void {
     for (const member of this.members) this.forgetExpired(member, nowMs);
     this.standby.tick(nowMs);
+    if (this.wish === "stop") this.givingUp.tick(nowMs);
     if (!this.isMaintained()) this.urgent.tick(nowMs);
+    const stuck = this.stuckService();
+    if (stuck !== undefined && nowMs >= stuck.atMs) this.giveUp(stuck.member, stuck.reason, nowMs);
     if (this.retryAtMs !== undefined && nowMs < this.retryAtMs) return;
     this.retryAtMs = undefined;
     this.advance(nowMs);
@@ -256,7 +279,8 @@ export class Runner {
 
   deadline(): number {
     const removesMs = this.isMaintained() ? Infinity : this.urgent.deadline();
-    const dueMs = Math.min(removesMs, this.recovery.failuresExpireAtMs());
+    const givesUpMs = this.wish === "stop" ? this.givingUp.deadline() : this.stuckService()?.atMs;
+    const dueMs = Math.min(removesMs, givesUpMs ?? Infinity, this.recovery.failuresExpireAtMs());
     if (this.isMaintained() || this.operation.isRunning()) return dueMs;
     const promotesMs = (this.sequence.toPromote() && this.promotion.heldUntilMs()) ?? Infinity;
     if (this.retryAtMs !== undefined) return Math.min(dueMs, promotesMs, this.retryAtMs);
@@ -274,7 +298,9 @@ export class Runner {
       if (left !== undefined) this.settle(operation, left, nowMs);
       this.trials.observed(member, step === "monitor" && !cancelled, nowMs);
     });
-    if (!isOwn && !this.urgent.ended(id, result)) return this.handover.drained(id);
+    const resumed = this.givingUp.checked(id, result, nowMs);
+    if (resumed !== undefined) this.cleanup(resumed.name, nowMs);
+    else if (!isOwn && !this.urgent.ended(id, result)) return this.handover.drained(id);
     this.advance(nowMs);
     return true;
   }
@@ -284,7 +310,7 @@ export class Runner {
     const { recovery, replacement, promotion, maintenance } = this;
     if (recovery.underWay() || recovery.hasStops() || replacement.isUnderWay()) return false;
     if (this.trials.isUnderWay()) return false;
-    if (this.startFailure !== undefined || this.members.some((member) => member.isPaused())) return false;
+    if (this.startFailure !== undefined || this.isPaused()) return false;
     return this.shouldRun() && !maintenance.isOn && !promotion.isUnderWay();
   }
 
@@ -311,9 +337,11 @@ export class Runner {
     if (this.standby.turn(isOn)) this.advance(nowMs);
   }
 
-  /** No resource runs, not even one that does not serve the group, and none is being prepared. */
+  /** No resource runs, not even one that does not serve the group, and none is being prepared. A stateless service may have resisted every stop. */
   hasStoppedEverything(): boolean {
-    return this.isAtMostWarm() && this.standby.names().length === 0;
+    if (this.state() === "stopped" && this.failedStops.isStuck()) return true;
+    const isStopped = this.members.every(({ state }) => state === "stopped");
+    return isStopped && this.isAtMostWarm() && this.standby.names().length === 0;
   }
 
   isAtMostWarm(): boolean {
@@ -338,7 +366,7 @@ export class Runner {
   /** Called whenever this node is active and may run the group later. */
   warm(): void {
     const isAtRest = !this.isMaintained() && this.wish === "stop" && !this.operation.isRunning();
-    if (isAtRest && this.state() === "stopped") this.standby.askAgents();
+    if (isAtRest && this.members.every(({ state }) => state === "stopped")) this.standby.askAgents();
   }
 
   stopWarmed(nowMs: number): void {
@@ -375,9 +403,17 @@ export class Runner {
     return (stuck === undefined ? this.recovery.note() : stuckText(stuck)) ?? this.promotion.note();
   }
 
-  /** A resource cannot be stopped. */
+  /** A resource that must not run twice cannot be stopped. */
   stuck(): boolean {
-    return this.failedStops.isStuck();
+    if (!this.failedStops.isStuck()) return false;
+    return (
+      this.kind.isStateless !== true || this.members.some((one) => one.isAddress && one.state === "failed")
+    );
+  }
+
+  /** A resource counts as started, but something else has stopped it for a while. */
+  isPaused(): boolean {
+    return this.members.some((member) => member.isPaused());
   }
 
   wanted(): Wish {
@@ -386,6 +422,7 @@ export class Runner {
 
   state(): RunState {
     if (this.adoption.underWay) return "started";
+    if (this.hasWithdrawn()) return "stopped";
     return groupState({
       members: this.members,
       shouldRun: this.shouldRun(),
@@ -403,6 +440,26 @@ export class Runner {
     return this.members.map(({ failures }) => failures.count());
   }
 
+  /** A stateless group that must stop urgently counts as stopped as soon as its addresses are gone, whatever its services do. */
+  private hasWithdrawn(): boolean {
+    if (this.kind.isStateless !== true || !this.urgent.isOn) return false;
+    return this.members.every(({ isAddress, state }) => !isAddress || state === "stopped");
+  }
+
+  private stuckService(): ReturnType<GivingUp["stuckService"]> {
+    const isOpen = this.shouldRun() && this.startFailure === undefined && !this.isMaintained();
+    return isOpen ? this.givingUp.stuckService(this.kind) : undefined;
+  }
+
+  /** See giving-up.ts. */
+  private giveUp(member: Member, reason: string, nowMs: number): void {
+    if (this.wish === "stop" && !this.urgent.isOn) this.urgent.turn(true, nowMs);
+    if (this.startFailure !== undefined) return;
+    this.startFailure = { resource: member.name, kind: "error", reason };
+    if (member.failures.count() === 0) member.failures.note(nowMs);
+    this.givingUp.gaveUpFor(member, nowMs);
+  }
+
   private shouldRun(): boolean {
     return this.wish === "run" && this.recovery.reasonToStayStopped() === undefined;
   }
@@ -417,7 +474,9 @@ export class Runner {
     const restarts = this.shouldRun();
     const next = restarts ? this.sequence.up(nowMs) : this.sequence.down();
     const urgent = this.urgent.isOn || this.handover.stage === "cut";
-    if (next !== undefined) this.operation.begin(...next, { urgent, restarts, early: this.handover.isEarly });
+    const killAfterMs = this.urgent.killAfterMs(nowMs);
+    if (next !== undefined)
+      this.operation.begin(...next, { urgent, killAfterMs, restarts, early: this.handover.isEarly });
   }
 
   private settle(operation: Operation, result: OperationResult, nowMs: number): void {
@@ -431,7 +490,16 @@ export class Runner {
         if (!cancelled) this.recovery.monitored(member, result, nowMs);
         break;
       case "reload":
-        this.recovery.reloaded(member, result, nowMs);
+        if (result.ok || result.isShortage !== true) this.recovery.reloaded(member, result, nowMs);
+        else [member.mustReload, this.retryAtMs] = [true, nowMs + LIMITS.stopRetryMs];
+        break;
+      case "adopt":
+        // The monitor that follows decides.
+        this.ended(
+          operation,
+          !result.ok && result.isShortage ? { ok: true, state: "running" } : result,
+          nowMs,
+        );
         break;
       case "warm":
       case "preheat":
@@ -470,7 +538,9 @@ export class Runner {
     // A cancelled operation is repeated at once.
     if (cancelled) return;
     if (starts) return this.startFailed(member, result, nowMs);
-    const retryInMs = this.failedStops.failed(member, result.reason);
+    if (this.kind.isStateless === true && !member.isAddress)
+      this.giveUp(member, `it cannot be stopped: ${result.reason}`, nowMs);
+    const retryInMs = this.failedStops.failed(member, result);
     if (retryInMs !== undefined) this.retryAtMs = nowMs + retryInMs;
   }
 

@@ -118,6 +118,8 @@ export class Sequence {
  */
 export class UrgentStop {
   private removesAtMs = Infinity;
+  /** When another node may start the group without waiting for this stop. */
+  private killsAtMs: number | undefined;
   /** By the id of its operation: each address that is being removed out of its turn. */
   private readonly removals = new Map<number, Member>();
 
@@ -133,6 +135,16 @@ export class UrgentStop {
   turn(isOn: boolean, nowMs: number): void {
     this.removesAtMs = isOn ? nowMs + LIMITS.urgentStopMs : Infinity;
     this.removals.clear();
+    if (!isOn) this.killsAtMs = undefined;
+  }
+
+  limitTo(atMs: number): void {
+    this.killsAtMs ??= atMs;
+  }
+
+  /** See `StopOptions.killAfterMs`. */
+  killAfterMs(nowMs: number): number | undefined {
+    return this.killsAtMs === undefined ? undefined : Math.max(0, this.killsAtMs - nowMs);
   }
 
   deadline(): number {
@@ -140,7 +152,10 @@ export class UrgentStop {
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.deadline()) return;
+    if (nowMs >= this.deadline()) this.removeAddresses();
+  }
+
+  removeAddresses(): void {
     for (const member of this.members.filter(waitsForItsTurn)) {
       member.state = "stopping";
       this.removals.set(this.operation.runUntracked(member, "stop", { urgent: true }), member);
@@ -155,5 +170,5 @@ export class UrgentStop {
 }
 
 function waitsForItsTurn({ isAddress, state }: Member): boolean {
-  return isAddress && state === "started";
+  return isAddress && state !== "stopped" && state !== "stopping";
 }

@@ -104,14 +104,6 @@ export class WarmStandby {
     this.againAtMs = nowMs + Math.min(...services.map(({ rules }) => rules.monitorEveryMs || Infinity));
   }
 
-  /** The group is about to stop. Its services run on until the rest of it has. */
-  leaveRunning(): void {
-    for (const member of this.handover.services().filter((one) => one.isStarted())) {
-      member.settle("stopped");
-      member.beside = "unsure";
-    }
-  }
-
   /** The services that may run. */
   names(): readonly string[] {
     return this.members.flatMap(({ name, beside }) => (beside === undefined ? [] : name));

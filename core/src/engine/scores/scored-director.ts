@@ -50,8 +50,8 @@ export interface DirectorInit {
   readonly emit: (output: PolicyOutput) => void;
   /** This node does not use the configuration in the cluster record yet, so it neither starts groups nor decides. */
   readonly isBehind: () => boolean;
-  /** This node may lack confirmed changes of the record, with the same consequences. */
-  readonly lacksRecord: (world: World) => boolean;
+  /** This node may lack confirmed changes of the record, with the same consequences for a group of that kind. */
+  readonly lacksRecord: (world: World, isStateless?: boolean) => boolean;
   /** That peer does not use the configuration of this node's record yet. */
   readonly isPeerBehind: (node: string) => boolean;
 }
@@ -102,10 +102,10 @@ export class ScoredDirector implements Director {
     }
     const mayDecide = world.standing.take !== "no" && !isBehind && !world.peers.some(isUnknown);
     this.lacksRecord = this.init.lacksRecord(world);
-    const decides = coordinator === world.self && mayDecide && !this.lacksRecord;
+    const decides = coordinator === world.self && mayDecide && !this.init.lacksRecord(world, true);
     this.#placement = decides ? (this.#placement ?? new SlicedPlacement()) : undefined;
     this.decided = this.#placement && this.decide(order, this.#placement);
-    if (!decides) this.init.elections.resign();
+    if (!decides || this.lacksRecord) this.init.elections.resign();
   }
 
   /** Nothing else has changed since `update`. Plans are made for the present time. */
@@ -122,7 +122,7 @@ export class ScoredDirector implements Director {
         why: because("node-mode", [world.self], `${world.self} is in maintenance, and its copy is stopped`),
       };
     const spec = found?.spec;
-    const assigned = this.decided?.assigned.get(group.key);
+    const assigned = this.lacksRecordFor(group, world) ? undefined : this.decided?.assigned.get(group.key);
     if (spec === undefined || assigned === undefined || !this.canChange(group.key, assigned, world))
       return this.waitFor(group, world);
     const heard = owner === undefined ? undefined : heardElsewhere(owner, world);
@@ -167,12 +167,17 @@ export class ScoredDirector implements Director {
     return { waiting: because("node-joining", [to], `${to} has not checked yet whether it can run it`) };
   }
 
-  runBlocker({ key }: GroupFacts): Reason | undefined {
+  private lacksRecordFor({ isStateless }: GroupFacts, world: World): boolean {
+    return this.lacksRecord && this.init.lacksRecord(world, isStateless);
+  }
+
+  runBlocker(facts: GroupFacts, world: World): Reason | undefined {
+    const { key } = facts;
     const group = this.find(key);
     if (group === undefined) return undefined;
     if (!group.runningHere() && this.init.isBehind())
       return because("configuration", [], "the configuration of the cluster is being read here");
-    if (!group.runningHere() && this.lacksRecord) return LACKS_RECORD;
+    if (!group.runningHere() && this.lacksRecordFor(facts, world)) return LACKS_RECORD;
     const waits = this.restarts.get(key) === "waits";
     return waits || this.isCopyToRestart(key) ? RESTARTED : this.order()?.runBlocker(group);
   }
@@ -285,7 +290,8 @@ export class ScoredDirector implements Director {
     if (owner === undefined && epoch > 0 && why !== undefined) return { waiting: why };
     const gone = ownerGone(group, world);
     if (gone === undefined) return undefined;
-    if (this.lacksRecord) return { waiting: joined(`${gone.text}; ${LACKS_RECORD.text}`, gone) };
+    if (this.lacksRecordFor(group, world))
+      return { waiting: joined(`${gone.text}; ${LACKS_RECORD.text}`, gone) };
     const who = this.coordinator;
     if (owner === undefined && who !== undefined && this.find(group.key)?.spec.copyOf !== undefined)
       return { waiting: because("placement", [], `${who} decides, and has placed no copy there`) };

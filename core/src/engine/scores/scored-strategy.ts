@@ -66,7 +66,7 @@ export class ScoredStrategy extends PlacementStrategy {
       emit,
       isBehind: () => this.agreed.isBehind(),
       isPeerBehind: (node) => (this.told.get(node)?.follows ?? Infinity) < this.record().version,
-      lacksRecord: (world) => this.lacksRecord(world),
+      lacksRecord: (world, isStateless) => this.lacksRecord(world, isStateless),
     });
   }
 

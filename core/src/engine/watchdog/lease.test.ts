@@ -14,7 +14,7 @@ function survivor(timeoutMs: number) {
   const lease = new Lease({ rules, leaseMs: 5000, deadMs: 4000, receipts: new Receipts(10_000, 60_000, {}) });
   const at = (nowMs: number, readAtMs?: number) => {
     if (readAtMs !== undefined) lease.mailboxRead(readAtMs);
-    lease.renew(nodes, new Set(), undefined, nowMs);
+    lease.renew(nodes, new Map(), undefined, nowMs);
     return {
       feeds: lease.isHeld(nowMs),
       serves: !lease.hasLapsed(nowMs),

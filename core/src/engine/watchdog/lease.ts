@@ -80,7 +80,7 @@ export class Lease {
   /** `gaveWay`: peers that have promised to start nothing before this node has heard them again. */
   renew(
     nodes: readonly NodeView[],
-    gaveWay: ReadonlySet<string>,
+    gaveWay: ReadonlyMap<string, unknown>,
     grant: Grant | undefined,
     nowMs: number,
   ): void {

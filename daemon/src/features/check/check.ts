@@ -52,11 +52,15 @@ function machineProblems({ system }: Machine, haDir: string): readonly Problem[]
   return problems.found;
 }
 
-async function movesOf(machine: Machine, { model }: LoadedConfig): Promise<readonly PlannedMove[]> {
+async function movesOf(
+  machine: Machine,
+  { model }: LoadedConfig,
+  hindered?: readonly string[],
+): Promise<readonly PlannedMove[]> {
   if (model === undefined) return [];
   const names = new Set(model.groups.flatMap(({ resources }) => resources.map(({ agent }) => agent)));
   const agents = await agentsOf(machine, model, [...names]);
-  return plannedMoves(model, (agent) => agents.get(agent)?.supports.handover === true);
+  return plannedMoves(model, (agent) => agents.get(agent)?.supports.handover === true, hindered);
 }
 
 function moveTable(moves: readonly PlannedMove[], output: Output): string {
@@ -75,6 +79,7 @@ export async function check(
   const loaded = await readConfig(machine, { haDirectory: haDir, node, insecure, facts });
   const { resources, sources } = loaded;
   const isHere = facts === undefined && options.node === undefined;
+  const remarks = isHere ? await resourceRemarks(machine, loaded) : undefined;
   const problems = [
     ...loaded.problems,
     ...(await refusals(machine, loaded, options.haDir)),
@@ -86,12 +91,12 @@ export async function check(
           ...(await misencodedSecrets(machine, loaded)),
           ...(await missingSecrets(machine, loaded, options.haDir)),
           ...(await unfitResources(machine, loaded)),
-          ...(await resourceRemarks(machine, loaded)),
         ]
       : []),
+    ...(remarks?.warnings ?? []),
   ];
   const ok = !hasErrors(problems);
-  const moves = ok ? await movesOf(machine, loaded) : [];
+  const moves = ok ? await movesOf(machine, loaded, remarks?.resources) : [];
   const { out } = terminal;
   if (options.json === true) {
     const listed = problems.map(({ severity, code, file, line, column, message }) => {

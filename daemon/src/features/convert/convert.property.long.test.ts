@@ -22,6 +22,7 @@ const MACHINE: MachineFacts = {
   ...factsOf(machine),
   interfaceExists: () => true,
   isOwnAddress: () => false,
+  hasAddress: () => false,
   isDevice: () => true,
   isVirtual: () => false,
   isExecutableFile: () => true,

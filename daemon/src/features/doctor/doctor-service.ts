@@ -1,5 +1,6 @@
 // The service `doctor`: examines this node for a command on any node, and reports its clock.
 import * as v from "valibot";
+import { Options } from "../../node/parts.js";
 import { runSubprocess } from "../../node/peers/node-subprocess.js";
 import type { Service } from "../../node/peers/service.js";
 
@@ -9,6 +10,12 @@ export const doctorService: Service<v.InferOutput<typeof Input>> = {
   input: Input,
   // An examination runs agents as root.
   forReaders: ({ part }) => part === "clock",
-  answer: ({ part }, context) =>
-    part === "clock" ? context.machine.clock.wallMs() : runSubprocess("examine-node", {}, context),
+  answer({ part }, context) {
+    if (part === "clock") return context.machine.clock.wallMs();
+    return runSubprocess(
+      "examine-node",
+      { findsName: context.parts.get(Options).node === undefined },
+      context,
+    );
+  },
 };

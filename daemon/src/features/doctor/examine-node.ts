@@ -1,4 +1,5 @@
 // Examines the node of this machine for `systole doctor`: asks its daemon, reads its configuration, and asks agents and the package manager.
+import { join } from "node:path";
 import { errorText, type Clock } from "@systole/core/ports";
 import * as v from "valibot";
 import type { Machine, Installation } from "../../kit/machine.js";
@@ -6,7 +7,9 @@ import { expectSupported } from "../../kit/supported.js";
 import { waitFor, timeLimit } from "../../kit/time.js";
 import { whyOutdated, type RunningProgram } from "../../kit/version.js";
 import { SERVICE_AGENTS } from "../../node/config/known-services.js";
+import { factsOf } from "../../node/config/machine-facts.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
+import { selfName } from "../../node/config/self-name.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { Feature } from "../../node/feature.js";
 import { PeerAlert } from "../../node/peers/cluster-status.js";
@@ -53,10 +56,21 @@ const CHECK_MS = 31_000;
 const PLUGIN_CHECK_MS = 5000;
 const PACKAGES_MS = 10_000;
 
-/** Throws as `ownStatus` does. */
+/** The name under which the next daemon would start, if that is another one. */
+function nameFindings(
+  machine: Machine,
+  haDir: string,
+  node: string,
+  { draft }: LoadedConfig,
+): readonly Finding[] {
+  const { name } = selfName(machine.files, haDir, undefined, factsOf(machine), draft?.nodeAddresses);
+  return name === node ? [] : [newFinding("name-changes", [], { node, name, file: join(haDir, "nodeinfo") })];
+}
+
+/** `findsName`: the daemon was started without `--node`. Throws as `ownStatus` does. */
 export async function examineNode(
   machine: Machine,
-  { haDir, stateDir, runDir }: NodeDirectories,
+  { haDir, stateDir, runDir, findsName }: NodeDirectories & { readonly findsName?: boolean },
 ): Promise<Examination> {
   expectSupported(machine.system);
   const { status, version, build } = await ownStatus(machine, runDir);
@@ -88,12 +102,13 @@ export async function examineNode(
     ...(await riskFindings(machine, loaded, isRoot)).filter(
       (one) => !isProblem(one, "resource-unfenced") || replicationOf(one.about.join(), status) === undefined,
     ),
+    ...(findsName === true ? nameFindings(machine, haDir, status.node, loaded) : []),
     ...manualFailovers(status),
     ...(await spaceFindings(machine.files, stateDir, loaded)),
     ...clockFindings(machine.system.isClockSynchronised()),
     ...ofProgram(machine.installation, { version, build }),
   ];
-  const remarks = await resourceRemarks(
+  const { warnings: remarks } = await resourceRemarks(
     machine,
     loaded,
     ({ name }) => replicationOf(name, status) !== undefined,

@@ -9,6 +9,7 @@ import { keysAt } from "../../kit/stored.js";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { readConfigFile } from "../../node/config/config-file.js";
 import { factsOf } from "../../node/config/machine-facts.js";
+import { readConfig } from "../../node/config/read-config.js";
 import { keyDirectory } from "../../node/config/security.js";
 import { selfName } from "../../node/config/self-name.js";
 import type { ControlResponse } from "../../node/control/answer-schema.js";
@@ -47,7 +48,8 @@ export async function newKey(
   terminal: Terminal,
 ): Promise<number> {
   const directory = keysAt(machine.files, directoryOf(machine, haDir));
-  const { name } = selfName(machine.files, haDir, node, factsOf(machine));
+  const { draft } = await readConfig(machine, { haDirectory: haDir, node });
+  const name = draft?.self ?? selfName(machine.files, haDir, node, factsOf(machine)).name;
   if (!isNodeName(name)) {
     terminal.err.write(
       `systole keys new: "${sanitize(name)}" is not a valid node name; set one with --node\n`,

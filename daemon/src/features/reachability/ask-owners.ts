@@ -3,6 +3,7 @@ import type { GroupView } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { checked } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
+import { livingPeers } from "../../node/peers/living-peers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { addressesOf } from "./examine.js";
 import { Verdict } from "./verdict.js";
@@ -42,11 +43,16 @@ export async function verdictOn(
   return answer.ok ? answer.value : undefined;
 }
 
-/** For `systole cleanup`: these groups give their missing ports up. `name`: a group or resource; without one, all. */
+/** For `systole cleanup`: these groups give their missing ports up, and may return to nodes where they were not reached. `name`: a group or resource; without one, all. */
 export async function acceptPorts(name: string | undefined, { handle, call }: DaemonContext): Promise<void> {
-  for (const { key, owner, resources } of handle.status().policy.groups)
-    if (owner && (key === (name ?? key) || resources.some((one) => one.name === name)))
-      await call(owner, "reachability", { ask: "note", ports: { [key]: [] } });
+  const status = handle.status();
+  const meant = status.policy.groups.filter(
+    ({ key, resources }) => key === (name ?? key) || resources.some((one) => one.name === name),
+  );
+  const question = { ask: "note", ports: Object.fromEntries(meant.map(({ key }) => [key, []])) };
+  await Promise.all(
+    [status.self, ...livingPeers(status)].map((node) => call(node, "reachability", question)),
+  );
 }
 
 /** A warning for each group that this new node does not reach. */

@@ -14,7 +14,7 @@ import type { DaemonContext } from "../../node/peers/service.js";
 import { plainAddress } from "./listeners.js";
 import { isProbed } from "./settings.js";
 
-import { MAX_PROBED, type Observation, Probed, type Target } from "./verdict.js";
+import { MAX_PROBED, NOT_REACHED, type Observation, Probed, type Target } from "./verdict.js";
 
 const PEERS = 2;
 
@@ -49,7 +49,7 @@ export async function probedByPeers(
 ): Promise<Observation["probed"]> {
   // A peer that could not serve the group may have lost its link to the clients.
   const fit = livingPeers(context.handle.status())
-    .filter((name) => !obstacles.some(({ node }) => node === name))
+    .filter((name) => !obstacles.some(({ node, reason }) => node === name && !reason.startsWith(NOT_REACHED)))
     .toSorted((one, other) => Number(other === first) - Number(one === first));
   const question = { ask: "probe", group, targets };
   const answers = await Promise.all(

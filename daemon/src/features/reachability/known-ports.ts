@@ -21,6 +21,8 @@ export const Known = v.object({
   own: v.optional(v.array(v.string())),
   /** By resource: those at which it answered. */
   of: v.optional(v.record(v.string(), v.array(v.string()))),
+  /** The last node on which a peer has reached the group. */
+  reachedOn: v.optional(v.string()),
   /** A digest of the settings of the group's services. A change of those may be meant to bring other ports. */
   services: v.string(),
   /** Of two entries the later one counts. */
@@ -62,12 +64,11 @@ class KnownPorts {
       ports.filter((port) => (seen.ports.includes(port) ? now : former).includes(port));
     const shares = [...seen.services].map(([name, one]) => [name, among(one.ports, before?.of?.[name])]);
     const known = { ports, own: among(seen.own, before?.own), of: Object.fromEntries(shares) };
-    if (ports.length + (before?.ports.length ?? 0) === 0 || isSameData(before, { ...before, ...known }))
-      return;
-    const atMs = Math.max(this.context.machine.clock.wallMs(), (this.groups.get(group)?.atMs ?? 0) + 1);
-    this.merge({
-      [group]: { ...known, node: this.context.model().self, services: this.digestOf(group), atMs },
-    });
+    if (ports.length + (before?.ports.length ?? 0) > 0) this.change(group, known);
+  }
+
+  reached(group: string): void {
+    this.change(group, { reachedOn: this.context.model().self });
   }
 
   merge(others: Readonly<Record<string, Known>>): void {
@@ -85,6 +86,14 @@ class KnownPorts {
     for (const group of this.groups.keys())
       if (!(group in staying)) this.isSaved = !this.groups.delete(group);
     this.merge({});
+  }
+
+  private change(group: string, fields: Partial<Known>): void {
+    const before = this.of(group);
+    if (isSameData(before, { ...before, ...fields })) return;
+    const atMs = Math.max(this.context.machine.clock.wallMs(), (this.groups.get(group)?.atMs ?? 0) + 1);
+    const [node, services] = [this.context.model().self, this.digestOf(group)];
+    this.merge({ [group]: { ports: [], ...before, ...fields, node, services, atMs } });
   }
 
   private async save(): Promise<void> {

@@ -16,6 +16,8 @@ import { FIRST_RANDOM_PORT, type Listener } from "./listeners.js";
 
 /** @limit Resources: Addresses of a group, and ports of each, that peers probe. Further ones are not probed. */
 export const MAX_PROBED = 8;
+/** How the obstacle begins that follows from the verdict `unreachable`. */
+export const NOT_REACHED = "it was not reachable there";
 /** `discard`, on which nothing listens. */
 const CLOSED_PORT = 9;
 

@@ -14,6 +14,7 @@ import type { Alert } from "../../node/status/status-schema.js";
 import { addressesOf, probeAll, probedByPeers, opensAtStart } from "./examine.js";
 import { AllKnown, knownPortsOf } from "./known-ports.js";
 import { hasUnixSocket } from "./listeners.js";
+import { MovingOn } from "./moving-on.js";
 import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
 import { answersOnPorts, standbyAlert } from "./other-nodes.js";
 import { silencesOf } from "./silences.js";
@@ -38,7 +39,7 @@ const Question = v.variant("ask", [
     group: v.string(),
     targets: v.pipe(v.array(Target), v.maxLength(MAX_PROBED)),
   }),
-  /** The caller's `known` ports. Or the groups, as keys of `ports`, whose missing ports an operator gives up. */
+  /** The caller's `known` ports. Or the groups, as keys of `ports`, that an operator cleans up. */
   v.object({
     ask: v.literal("note"),
     ports: v.record(v.string(), v.array(v.string())),
@@ -75,6 +76,8 @@ interface Finding {
   /** When no known port was missing, by the wall clock. */
   readonly wholeAtMs: number;
   readonly verdict: Verdict;
+  /** Since when the verdicts have had this state. */
+  readonly sinceMs: number;
   readonly atMs: number;
   /** What is wrong, and since when. */
   readonly fault?: { readonly alert: Alert; readonly sinceMs: number };
@@ -85,6 +88,7 @@ class Watch implements DaemonTask {
   private readonly findings = new Map<string, Finding>();
   /** The groups whose ports are taken as the next look finds them. */
   private readonly accepted = new Set<string>();
+  private readonly movingOn: MovingOn;
   private told: unknown;
   private startedMs = -Infinity;
   private wake = new AbortController();
@@ -92,6 +96,7 @@ class Watch implements DaemonTask {
   private readonly endWatching: () => void;
 
   constructor(private readonly context: DaemonContext) {
+    this.movingOn = new MovingOn(context);
     context.handle.problemSources.add(({ self, policy }) =>
       [...this.findings].flatMap(([group, finding]) =>
         finding.fault &&
@@ -114,6 +119,7 @@ class Watch implements DaemonTask {
 
   reconfigured(): void {
     knownPortsOf(this.context).forgetRemoved();
+    this.movingOn.forget();
     this.wake.abort();
   }
 
@@ -127,6 +133,7 @@ class Watch implements DaemonTask {
   note({ ports, known }: Extract<ReachabilityQuestion, { ask: "note" }>): undefined {
     if (known !== undefined) return void knownPortsOf(this.context).merge(known);
     for (const group of Object.keys(ports)) this.accepted.add(group);
+    this.movingOn.forget(Object.keys(ports));
     this.wake.abort();
   }
 
@@ -180,8 +187,11 @@ class Watch implements DaemonTask {
             })
           : await standbyAlert(group, this.context);
     const [before, atMs] = [this.findings.get(key), this.context.machine.clock.nowMs()];
+    const sinceMs = before?.verdict.state === verdict.state ? before.sinceMs : atMs;
+    this.movingOn.judge(key, verdict, atMs - sinceMs);
     this.findings.set(key, {
       verdict,
+      sinceMs,
       wholeAtMs,
       atMs,
       ...(alert && { fault: { alert, sinceMs: before?.fault?.sinceMs ?? atMs } }),

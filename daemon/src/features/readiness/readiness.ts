@@ -173,6 +173,9 @@ export class Readiness implements DaemonTask {
     if (this.stopping.signal.aborted) return;
     this.found.set(name, findings);
     const all = [...this.found.values()].flatMap(({ obstacles = [] }) => obstacles);
-    this.context.handle.setObstacles(new Map(all.map(({ resource, reason }) => [resource, reason])));
+    this.context.handle.setObstacles(
+      new Map(all.map(({ resource, reason }) => [resource, reason])),
+      "readiness",
+    );
   }
 }

@@ -1,5 +1,5 @@
-// Looks at the units of resources again and again. It takes new ones over, orders them before the daemon, so that a shutdown is a planned move, and
-// reports those that could run on two nodes.
+// Looks at the units of resources again and again. It takes new ones over, orders them before the daemon, so that a shutdown is a planned move, gives
+// exclusive ones to the guard, and reports those that could run on two nodes.
 import { specOf } from "@systole/core";
 import { errorText } from "@systole/core/ports";
 import { SystemdUnits } from "@systole/sdk/node";
@@ -30,6 +30,8 @@ export class UnitWatch implements DaemonTask {
   private strays: readonly string[] = [];
   private sessions: readonly string[] = [];
   private orderProblems: readonly string[] = [];
+  /** The exclusive units, with their parts. Undefined: not known yet. */
+  private exclusive: readonly { readonly group: string; readonly names: readonly string[] }[] | undefined;
 
   constructor(private readonly context: DaemonContext) {
     this.units = new SystemdUnits(context.machine.processes, context.machine.clock, context.log);
@@ -38,6 +40,7 @@ export class UnitWatch implements DaemonTask {
     // Where a unit may run changes with events of the cluster.
     context.events.listen(() => this.changes.end());
     context.handle.problemSources.add(() => this.alerts);
+    context.handle.onRecord(() => this.guard());
     this.loop = context.machine.systemd.isRunning() ? this.run() : Promise.resolve();
   }
 
@@ -97,6 +100,7 @@ export class UnitWatch implements DaemonTask {
 
   private async look(signal: AbortSignal): Promise<void> {
     const used = await usedUnits(this.context, signal);
+    await this.findExclusive(used, signal);
     await this.order(
       [...new Set(used.map(({ unit }) => unit)), ...(await this.lastingSessions(signal))],
       signal,
@@ -108,6 +112,27 @@ export class UnitWatch implements DaemonTask {
       ...(await this.bootAlerts(exclusive, signal)),
     ];
     if (!signal.aborted) this.alerts = alerts;
+  }
+
+  private async findExclusive(used: readonly UsedUnit[], signal: AbortSignal): Promise<void> {
+    const found = [];
+    for (const { group, unit, isExclusive } of used)
+      if (isExclusive) found.push({ group, names: [unit, ...(await this.units.partsOf(unit, signal))] });
+    if (signal.aborted) return;
+    this.exclusive = found;
+    this.guard();
+  }
+
+  /** No peer takes over a group in maintenance, and a single node has none. */
+  private guard(): void {
+    const { handle, model } = this.context;
+    if (this.exclusive === undefined) return;
+    const { maintenance = [] } = (this.exclusive.length > 0 && handle.status().policy.record) || {};
+    const isTaken = (group: string): boolean =>
+      model().nodes.length > 1 && maintenance !== "cluster" && !maintenance.includes(group);
+    handle.guardUnits?.([
+      ...new Set(this.exclusive.flatMap(({ group, names }) => (isTaken(group) ? names : []))),
+    ]);
   }
 
   private async order(names: readonly string[], signal: AbortSignal): Promise<void> {

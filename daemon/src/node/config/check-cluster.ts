@@ -10,7 +10,7 @@ import type { SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
 export interface SelfName {
   readonly name: string;
   /** Where the name is from: part of the problem when there is no such node. */
-  readonly source: "option" | "nodeinfo" | "hostname";
+  readonly source: "option" | "nodeinfo" | "hostname" | "address";
 }
 
 export function checkSelf(self: SelfName, cluster: ClusterSettings, problems: Problems): void {
@@ -20,6 +20,7 @@ export function checkSelf(self: SelfName, cluster: ClusterSettings, problems: Pr
     option: "from --node",
     nodeinfo: "from the file nodeinfo",
     hostname: "from `uname -n`",
+    address: "from its address",
   }[self.source];
   const [named, add] =
     cluster.writtenIn === "ha.cf"

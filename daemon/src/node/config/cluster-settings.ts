@@ -15,10 +15,18 @@ export type Medium =
       readonly address: string;
       /** The node that has this address; not known from ha.cf. */
       readonly node?: string;
+      /** This node's address in the same network, from `nodes`. */
+      readonly source?: string;
       readonly port: number;
       readonly at: Position;
     }
-  | { readonly kind: "bcast"; readonly interface: string; readonly port: number; readonly at: Position }
+  | {
+      readonly kind: "bcast";
+      readonly interface: string;
+      readonly source?: string;
+      readonly port: number;
+      readonly at: Position;
+    }
   | {
       readonly kind: "mcast";
       readonly interface: string;

@@ -74,10 +74,11 @@ export interface PlannedMove {
   readonly note: string;
 }
 
-/** One entry for each group with an address that moves. `agentCan` tells whether an agent hands over without the key. */
+/** One entry for each group with an address that moves. `agentCan` tells whether an agent hands over without the key. `hindered`: resources with a remark about this machine. */
 export function plannedMoves(
   model: ClusterModel,
   agentCan: (agent: string) => boolean,
+  hindered: readonly string[] = [],
 ): readonly PlannedMove[] {
   const isUnable = ({ agent, canHandOver }: GroupMember): boolean => !(canHandOver ?? agentCan(agent));
   const isAddress = ({ agent, name }: GroupMember): boolean =>
@@ -85,9 +86,14 @@ export function plannedMoves(
   const moving = model.groups.filter((one) => !isClone(model, one) && one.resources.some(isAddress));
   return moving.map((group): PlannedMove => {
     const cut = { group: group.key, keepsConnections: false };
-    const unable = [group, ...boundTo(group, model)].flatMap(({ resources }) => resources).find(isUnable);
+    const members = [group, ...boundTo(group, model)].flatMap(({ resources }) => resources);
+    const unable = members.find(isUnable);
     if (unable === undefined) {
-      const note = whyAddressesCut(model);
+      const address = members.find(({ agent, name }) => agent === "ipaddr" && hindered.includes(name));
+      const note =
+        whyAddressesCut(model) ??
+        (address &&
+          `cuts connections, because this node cannot hand ${writtenName(address.name)} over; see the warning above`);
       return note === undefined
         ? { ...cut, keepsConnections: true, note: "keeps connections" }
         : { ...cut, note };

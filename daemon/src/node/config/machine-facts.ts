@@ -5,7 +5,7 @@ import type { Files } from "@systole/core/files";
 import type { System, Machine } from "../../kit/machine.js";
 import { oncePerProcess } from "../../kit/once-per-process.js";
 import { orUndefined } from "../../kit/or-undefined.js";
-import { isInNetworkOf } from "../../kit/subnets.js";
+import { holds, isInNetworkOf } from "../../kit/subnets.js";
 import type { ClusterSettings, Medium } from "./cluster-settings.js";
 import type { Problems } from "./problem.js";
 
@@ -20,6 +20,8 @@ export interface MachineFacts {
   addressOf(host: string): string | undefined;
   /** Whether an address is the machine's own: no alias, and the only one of its subnet on the interface. */
   isOwnAddress(address: string, wantedOn?: string): boolean;
+  /** Whether an interface other than loopback has the address. */
+  hasAddress(address: string): boolean;
   /** A character device, as serial ports are. */
   isDevice(path: string): boolean;
   isExecutableFile(path: string): boolean;
@@ -148,6 +150,12 @@ function interfacesNow(machine: Machine): ReturnType<System["interfaces"]> {
   return (last.interfaces ??= machine.system.interfaces());
 }
 
+function hasAddress(machine: Machine, address: string): boolean {
+  const own = Object.values(interfacesNow(machine)).flatMap((held = []) => held);
+  const whole = (one: string) => ({ address: one, prefix: one.includes(":") ? 128 : 32 });
+  return own.some((one) => !one.internal && holds(whole(one.address), address));
+}
+
 /** False while a daemon runs: the address may then belong to one of its groups. */
 function isOwnAddress(machine: Machine, address: string, wantedOn = "lo"): boolean {
   // The real server of a load balancer has the cluster address on lo too.
@@ -171,6 +179,7 @@ export function factsOf(machine: Machine): MachineFacts {
     interfaceCalled: (name) => interfaceCalled(machine, name),
     addressOf: (host) => addressOf(machine, host),
     isOwnAddress: (address, wantedOn) => isOwnAddress(machine, address, wantedOn),
+    hasAddress: (address) => hasAddress(machine, address),
     isDevice: (path) => isDevice(machine.files, path),
     isExecutableFile: (path) => isExecutableFile(machine.files, path),
     isAsPackaged: (path) => isAsPackaged(machine.files, path),

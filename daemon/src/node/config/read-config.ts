@@ -48,7 +48,7 @@ import { checkInstances, failbackOf, givenMeanings, groupsOf } from "./systole-y
 import { checkNoQuorum } from "./systole-yaml/isolation.js";
 import type { SystoleFile, SystoleSettings } from "./systole-yaml/parse-systole-yaml.js";
 import { checkContradictions, checkPlacementBeside, checkPolicy } from "./systole-yaml/placement.js";
-import { settingsOf } from "./systole-yaml/settings-from-yaml.js";
+import { addressesOf, settingsOf } from "./systole-yaml/settings-from-yaml.js";
 import {
   checkFastTimes,
   DEFAULT_PRESET,
@@ -62,7 +62,7 @@ import { checkWatchdog } from "./watchdog-config.js";
 export interface LoadOptions {
   /** For example `/etc/ha.d`. */
   readonly haDirectory: string;
-  /** This node's name. Default: the one in `nodeinfo`, or that of `uname -n`. */
+  /** This node's name. Default: the one in `nodeinfo`, that of `uname -n`, or that of the node whose address this machine has. */
   readonly node?: string | undefined;
   /** Allows keys with the method crc to sign, as `--insecure` does. */
   readonly insecure?: boolean | undefined;
@@ -193,7 +193,10 @@ export function readBeside(
   systoleYamlFile.add(problems);
   const haDirectory = resolve(options.haDirectory);
   const facts = options.facts ?? factsOf(machine);
-  const self = selfName(machine.files, haDirectory, options.node, facts);
+  const nodes = Object.entries(systoleYaml.settings.nodes ?? {}).map(
+    ([name, node]) => [name, addressesOf(node)] as const,
+  );
+  const self = selfName(machine.files, haDirectory, options.node, facts, Object.fromEntries(nodes));
   const reading: Reading = {
     installation: machine.installation,
     options,

@@ -59,8 +59,10 @@ export interface ClusterHandle {
   readonly portProbes: Set<(resource: string, withinMs?: number) => Promise<boolean>>;
   /** The results of the operations of services pass through each of these. One that rejects changes nothing. */
   readonly reviews: Set<Review>;
-  /** As `Cluster.setObstacles`. */
-  setObstacles(reasons: ReadonlyMap<string, string>): void;
+  /** As `AddressGuard.holdUnits`. */
+  readonly guardUnits?: (names: readonly string[]) => void;
+  /** As `Cluster.setObstacles`. Replaces the last ones of that feature. */
+  setObstacles(reasons: ReadonlyMap<string, string>, feature: string): void;
   /** Updates `disks` and `quorums` of the status. `anew`: a recent result does not count. Never rejects. */
   look(options?: { readonly onlyDisks?: boolean; readonly anew?: boolean }): Promise<void>;
   /**

@@ -1,5 +1,5 @@
 // Removes the addresses that a killed daemon has left on this machine: before a daemon serves, and by `systole reap`, which systemd runs as
-// ExecStopPost. Only addresses with Systole's own tag are touched; the kernel keeps the tag since Linux 5.18.
+// ExecStopPost, and which also stops the guarded units. Only addresses with Systole's own tag are touched; the kernel keeps the tag since Linux 5.18.
 import { composePlugins, hostService } from "@systole/core";
 import {
   Clock,
@@ -15,9 +15,11 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { silent } from "../../kit/logger.js";
 import type { Machine } from "../../kit/machine.js";
 import type { Terminal } from "../../kit/terminal.js";
+import { timeLimit } from "../../kit/time.js";
 import { probeSocket } from "../control/control-client.js";
 import { controlSocketPath } from "../control/run-directory.js";
 import { loadPlugin } from "../plugins/load-plugins.js";
+import { guardedUnitsIn } from "./guarded-units.js";
 
 const NETWORK_PLUGIN = "net-linux";
 
@@ -118,6 +120,17 @@ function summarize<Fields extends object>(lines: readonly Fields[]): readonly Fi
     .map((one, at) => (more > 0 && at === MAX_LINES - 1 ? { ...one, more } : one));
 }
 
+/** Short enough for the default deadtime. */
+const UNIT_GRACE_MS = 1000;
+const UNIT_STOP_MS = 10_000;
+
+async function stopUnits({ processes, clock }: Machine, names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+  const { SystemdUnits } = await import("@systole/sdk/node");
+  const [units, signal] = [new SystemdUnits(processes, clock, silent), timeLimit(clock, UNIT_STOP_MS)];
+  await Promise.all(names.map((name) => units.stop(name, signal, { killAfterMs: UNIT_GRACE_MS })));
+}
+
 export interface ReapOptions {
   readonly runDir: string;
 }
@@ -133,10 +146,13 @@ export async function reap(machine: Machine, { runDir }: ReapOptions, terminal: 
     );
     return EXIT_CODES.alreadyRunning;
   }
-  const { removed, left } = await withNetwork(machine, silent, async (host) =>
+  const { removed, left } = await withNetwork(machine, silent, async (host) => {
     // The guard removes them in time, unless a new daemon adopts them before.
-    host.guard?.outlives?.() === true ? { removed: [], left: [] } : await removeLeftovers(host),
-  );
+    if (host.guard?.outlives?.() === true) return { removed: [], left: [] };
+    const cleared = await removeLeftovers(host);
+    await stopUnits(machine, guardedUnitsIn(machine.files, runDir));
+    return cleared;
+  });
   for (const { address, prefixLength, interface: name } of removed)
     terminal.out.write(`removed ${address}/${prefixLength} from ${name}\n`);
   for (const { held, reason } of left)

@@ -15,6 +15,7 @@ export const PeerStandpoint: v.GenericSchema<Standpoint> = v.object({
   present: Names,
   relayed: v.optional(Names),
   gaveWay: Names,
+  promises: v.optional(v.array(v.tuple([v.string(), Names]))),
   roll: v.object({
     voters: v.record(v.string(), v.number()),
     troubles: v.record(v.string(), v.optional(v.string())),

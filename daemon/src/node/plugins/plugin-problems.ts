@@ -80,19 +80,19 @@ export async function unfitResources(
 }
 
 /**
- * The remarks of the agents about this machine, such as a missing program. Each remark once, with the first resource that has it. Empty unless root
- * asks: the kernel refuses other users, whatever the machine can do.
+ * The remarks of the agents about this machine, such as a missing program. Each remark once, with the first resource that has it; `resources` lists
+ * all that have one. Empty unless root asks: the kernel refuses other users, whatever the machine can do.
  */
 export async function resourceRemarks(
   machine: Machine,
   { draft, resourcePlaces, resourcesPath }: LoadedConfig,
   isAsked: (spec: ResourceSpec) => boolean = () => true,
-): Promise<readonly Problem[]> {
-  if (draft === undefined || machine.process.uid !== 0) return [];
+): Promise<{ readonly warnings: readonly Problem[]; readonly resources: readonly string[] }> {
+  if (draft === undefined || machine.process.uid !== 0) return { warnings: [], resources: [] };
   const questions = questionsOf(machine, draft).filter(({ spec }) => isAsked(spec));
   const agents = await agentsOf(machine, draft, [...new Set(questions.map(({ member }) => member.agent))]);
   const found = new Problems(resourcesPath);
-  const known = new Set<string>();
+  const [known, resources] = [new Set<string>(), new Set<string>()];
   const signal = timeLimit(machine.clock, ALL_WITHIN_MS);
   for (const { member, spec } of questions) {
     const remarks = await agents
@@ -100,13 +100,14 @@ export async function resourceRemarks(
       ?.remarks?.(spec, signal)
       .catch(() => []);
     for (const remark of remarks ?? []) {
+      resources.add(member.name);
       if (known.has(remark)) continue;
       known.add(remark);
       const place = resourcePlaces.get(member.name) ?? WHOLE_FILE;
       found.warning(place, "resource.remark", `${member.name}: ${remark}`);
     }
   }
-  return found.found;
+  return { warnings: found.found, resources: [...resources] };
 }
 
 /** The resources whose agents can apply the change of their parameters while they run. */

@@ -9,6 +9,11 @@ export const DOCTOR_PROBLEMS = {
     matters: "no change can be applied from here, and the daemon may not start again",
     advice: "`systole check` shows each error with its line",
   },
+  "name-changes": {
+    text: "at its next start this node would be called {name}, because its host name has changed",
+    matters: "its daemon would not start, or would pass for another node",
+    advice: "write {node} into {file}",
+  },
   "resource-unfit": {
     text: "{resource} cannot run on this node: {reason}",
     matters: "its group fails here when this node has to take it over or start it again",

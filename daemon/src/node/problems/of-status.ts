@@ -80,7 +80,7 @@ export const STATUS_PROBLEMS = {
   "cannot-serve": {
     text: "{node} {cannot} serve {groups}: {reason}",
     matters: "a group that has no other node is served by none",
-    advice: "remove the cause on that node; no cleanup is needed",
+    advice: "remove the cause on that node",
     meaning: "The cause is outside the groups. It is an outage if they run on that node all the same.",
     ofCluster: true,
   },

@@ -1,7 +1,7 @@
 // Finds out whether directories can be written to. Each file system is tried with one test file at a time, so one that is frozen blocks one thread.
 import { join } from "node:path";
 import type { Files } from "@systole/core/files";
-import { errnoOf, errorText } from "@systole/core/ports";
+import { errnoOf, errorText, isShortage } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { oncePerProcess } from "../../kit/once-per-process.js";
 import { background, waitFor } from "../../kit/time.js";
@@ -72,6 +72,7 @@ async function failureOf(machine: Machine, directory: string): Promise<WriteFail
     await written;
     return undefined;
   } catch (error) {
+    if (isShortage(error)) return undefined;
     const code = errnoOf(error) ?? "";
     return { code, reason: WORDS[code] ?? errorText(error) };
   }

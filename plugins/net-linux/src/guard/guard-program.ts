@@ -1,5 +1,5 @@
-// The address guard: a separate process that removes the cluster's addresses when the daemon ends or stops responding. Started as `node
-// guard-program.js AFTER_MS`; reads the daemon's orders from standard input.
+// The guard: a separate process that removes the cluster's addresses, and ends its exclusive units, when the daemon ends or stops responding. Started
+// as `node guard-program.js AFTER_MS`; reads the daemon's orders from standard input.
 import { writeFileSync, writeSync } from "node:fs";
 import { setPriority } from "node:os";
 import type { GuardedAddress, NetworkAddresses } from "@systole/sdk";
@@ -9,6 +9,7 @@ import { nameSome } from "../batches.js";
 import { placeKey } from "../ip-address.js";
 import { Rtnetlink } from "../rtnetlink.js";
 import { type Libc, loadLibc } from "../libc.js";
+import { endUnits } from "./end-units.js";
 import {
   GUARD_LIMITS,
   GUARD_TITLE,
@@ -59,6 +60,7 @@ class Guard {
   readonly #lines = new LineBuffer();
   #timer: NodeJS.Timeout | undefined;
   #removing: Promise<void> | undefined;
+  #endingUnits: Promise<void> | undefined;
   #failedRounds = 0;
   #orphaned = false;
   /** When a new daemon has first said that it is there. */
@@ -110,6 +112,7 @@ class Guard {
   }
 
   #remove(silentMs: number, silence: number): void {
+    if (this.#failedRounds === 0) this.#endingUnits = this.#endUnits(0);
     const due = this.#duty.held.filter((one) => one.silent !== true);
     if (due.length === 0) return this.#duty.settle(silence);
     const addresses = [nameSome(due.map(({ address }) => address))];
@@ -125,6 +128,12 @@ class Guard {
     });
   }
 
+  async #endUnits(graceMs: number): Promise<void> {
+    const { units } = this.#duty;
+    if (units.length > 0) sendError(`the daemon does not work, so the guard stops ${nameSome(units, ", ")}`);
+    await endUnits(units, graceMs).catch((error: unknown) => sendError(String(error)));
+  }
+
   /** Returns the reasons of failures as one text, if there are any. The latest address goes first, which is least work for the kernel. */
   async #removeAll(addresses: readonly GuardedAddress[]): Promise<readonly string[]> {
     const results = await Promise.allSettled(addresses.toReversed().map((one) => this.#network.remove(one)));
@@ -137,8 +146,8 @@ class Guard {
   #daemonEnded(): void {
     if (this.#orphaned) return;
     this.#orphaned = true;
-    const { held } = this.#duty;
-    if (held.length === 0) process.exit(0);
+    const { held, units } = this.#duty;
+    if (held.length + units.length === 0) process.exit(0);
     if (!this.#duty.expectsSuccessor) return void this.#endFor(held);
     void this.#extendLeases(held).catch((error: unknown) => sendError(String(error)));
     this.#await(held);
@@ -175,6 +184,10 @@ class Guard {
   }
 
   async #endFor(held: readonly GuardedAddress[]): Promise<never> {
+    const judgement = this.#duty.judge(monotonicMs());
+    const leftMs = judgement.kind === "rest" ? judgement.untilMs - monotonicMs() : 0;
+    // Infinity: they were ended while the daemon hung.
+    const ending = Number.isFinite(leftMs) ? this.#endUnits(leftMs) : this.#endingUnits;
     await this.#removing;
     let failures = await this.#removeAll(this.#duty.held);
     for (let round = 1; failures.length > 0 && round < GUARD_LIMITS.removals; round += 1) {
@@ -186,12 +199,13 @@ class Guard {
       held.map((one) => `${one.address}/${one.prefixLength} from ${one.interface}`),
       ", ",
     );
-    if (failures.length === 0)
+    if (failures.length === 0 && held.length > 0)
       sendError(`the daemon has ended without removing its addresses, so the guard removed ${names}`);
-    else
+    if (failures.length > 0)
       sendError(
         `the daemon has ended, and the guard could not remove its addresses; remove them with \`ip address del\`: ${failures.join("; ")}`,
       );
+    await ending;
     process.exit(failures.length === 0 ? 0 : 1);
   }
 }

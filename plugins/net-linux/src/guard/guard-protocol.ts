@@ -28,12 +28,13 @@ export const GUARD_LIMITS = {
   /** How long the guard of an earlier daemon stays beside the new one, which needs some time to hold its addresses. */
   reliefMs: 10_000,
   /** The longest line that the guard reads. The start of a longer one is dropped. */
-  lineBytes: 4096,
+  lineBytes: 262_144,
 } as const;
 
 /** Messages from the daemon to the guard. Times are those of the kernel's monotonic clock, which all processes of a machine share. */
 export type GuardOrder =
   | { readonly kind: "hold" | "let-go"; readonly address: GuardedAddress }
+  | { readonly kind: "units"; readonly names: readonly string[] }
   | { readonly kind: "beat"; readonly atMs: number }
   /** When the daemon ends, its addresses stay for another one until the silence is too long. */
   | { readonly kind: "successor"; readonly mayCome: boolean };
@@ -67,7 +68,8 @@ export function reportLine(report: GuardReport): string {
 /** Returns undefined for a line that is not an order; the reader ignores it. Daemon and guard always have the same version. */
 export function parseOrder(line: string): GuardOrder | undefined {
   const order = fieldsIn(line);
-  const { kind, address, atMs, mayCome } = order;
+  const { kind, address, atMs, mayCome, names } = order;
+  if (kind === "units") return isTexts(names) ? (order as unknown as GuardOrder) : undefined;
   if (kind === "beat") return Number.isFinite(atMs) ? (order as unknown as GuardOrder) : undefined;
   if (kind === "successor")
     return typeof mayCome === "boolean" ? (order as unknown as GuardOrder) : undefined;
@@ -132,6 +134,8 @@ export class GuardDuty {
 
   /** See the order `successor`. */
   expectsSuccessor = false;
+  /** Units of systemd that must not run without a running daemon. */
+  units: readonly string[] = [];
 
   constructor(private readonly afterMs: number) {}
 
@@ -153,6 +157,10 @@ export class GuardDuty {
         this.addresses.set(placeKey(order.address), order.address);
         this.silence += 1;
         return;
+      case "units":
+        if (this.lastBeatMs === Number.NEGATIVE_INFINITY) this.lastBeatMs = nowMs;
+        this.units = order.names;
+        return;
       case "successor":
         this.expectsSuccessor = order.mayCome;
         return;
@@ -166,7 +174,7 @@ export class GuardDuty {
    * itself delayed does not remove addresses by mistake.
    */
   judge(nowMs: number): Judgement {
-    if (this.handledSilence === this.silence || this.addresses.size === 0)
+    if (this.handledSilence === this.silence || this.addresses.size + this.units.length === 0)
       return { kind: "rest", untilMs: Number.POSITIVE_INFINITY };
     const silentMs = nowMs - this.lastBeatMs;
     return silentMs < this.afterMs

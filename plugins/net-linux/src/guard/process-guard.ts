@@ -47,6 +47,7 @@ export class ProcessGuard implements AddressGuard {
   readonly #log: Logger;
   readonly #start: StartGuard;
   readonly #held = new Map<string, GuardedAddress>();
+  #units: readonly string[] = [];
   #afterMs: number | undefined;
   #watching: GuardProcess | undefined;
   #lastBeatMs: number | undefined;
@@ -67,6 +68,7 @@ export class ProcessGuard implements AddressGuard {
   }
 
   open(afterMs: number): void {
+    if (this.#afterMs !== undefined) return;
     this.#afterMs = afterMs;
     // They get no sign of life yet: the peers count this node's silence until its first status message, and so must the guards.
     this.#former = { pids: guardsHere(), atMs: monotonicMs() };
@@ -86,6 +88,11 @@ export class ProcessGuard implements AddressGuard {
     if (held === undefined) return;
     this.#held.delete(address);
     this.#say({ kind: "let-go", address: held });
+  }
+
+  holdUnits(names: readonly string[]): void {
+    this.#units = names;
+    this.#say({ kind: "units", names });
   }
 
   feed(): void {
@@ -145,6 +152,8 @@ export class ProcessGuard implements AddressGuard {
     // What this daemon still holds is left to its own guard.
     this.#signalFormer("SIGKILL");
     this.expectSuccessor(false);
+    // The daemon has stopped them itself, or leaves them running for maintenance.
+    if (this.#units.length > 0) this.holdUnits([]);
     const watching = this.#watching;
     this.#watching = undefined;
     if (watching === undefined) return;
@@ -185,6 +194,7 @@ export class ProcessGuard implements AddressGuard {
     void ended.then(() => this.#ended(watching));
     for (const address of this.#held.values()) this.#say({ kind: "hold", address });
     if (this.#lastBeatMs !== undefined) this.#say({ kind: "beat", atMs: this.#lastBeatMs });
+    if (this.#units.length > 0) this.#say({ kind: "units", names: this.#units });
     if (this.#mayCome) this.#say({ kind: "successor", mayCome: true });
   }
 

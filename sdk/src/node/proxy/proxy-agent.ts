@@ -351,7 +351,9 @@ export abstract class ProxyAgent<
     const fields = { resource: name, file: setup.config };
     const refusal = await this.#load(setup, found, signal);
     if (refusal === undefined) reportTo(this.log, this.name)("PROXY.reloaded", fields);
-    else reportTo(this.log, this.name)("PROXY.reload-refused", { ...fields, why: refusal.reason });
+    // After a timeout it may still load them.
+    else if (refusal.kind !== "timeout")
+      reportTo(this.log, this.name)("PROXY.reload-refused", { ...fields, why: refusal.reason });
     return refusal;
   }
 

@@ -10,12 +10,14 @@ import {
   pause,
   type Processes,
   type ProcessResult,
+  type StopOptions,
   timeLimit,
 } from "@systole/core/ports";
 import { endingOf, type FailedOperation, quotedWords } from "../../agent-program.js";
 import { bootAdvice } from "./dependencies.js";
-import { isBeingInstalled, isPackageManagerAtWork } from "./package-locks.js";
+import { isBeingInstalled, packageManager } from "./package-locks.js";
 import { orderBefore, orderProblem, waitsForDaemon } from "./shutdown-order.js";
+import { allowStarts, barStarts } from "./start-barrier.js";
 import { type Answered, Systemctl } from "./systemctl.js";
 import { invocationOf, NO_INVOCATION, type UnitInvocation } from "./unit-command.js";
 import {
@@ -97,6 +99,14 @@ export class SystemdUnits {
       const advice = `run ${advised`systemctl disable ${name}`}, because the cluster starts it`;
       this.log.warn("systemd.enabled-at-boot", { unit: name, advice });
     }
+    // systemd refuses to start a socket whose service runs.
+    if (before.value.some((one) => one.isOnDemand && stateOf(one) === "running"))
+      await this.stop(name, signal);
+    await allowStarts(
+      this.systemctl,
+      before.value.map(({ Id }) => Id),
+      signal,
+    );
     // The cluster has its own limit for restarts, and planned moves are no failures. This clears systemd's count of starts.
     if (before.value.some(hasRun))
       await this.systemctl.run(["reset-failed", "--", ...before.value.map(({ Id }) => Id)], signal);
@@ -110,14 +120,20 @@ export class SystemdUnits {
   }
 
   /** Also cancels a start that waits. A `failed` unit is reset to `inactive`, unless some of its processes have survived. */
-  async stop(name: string, signal: AbortSignal): Promise<OperationResult> {
+  async stop(name: string, signal: AbortSignal, { killAfterMs }: StopOptions = {}): Promise<OperationResult> {
     const [before, isShutdown] = await Promise.all([
       readUnit(this.systemctl, name, signal),
       waitsForDaemon(this.systemctl, name, signal),
     ]);
     if (!before.ok) return before.answer;
-    if (resultOf(before.value).state === "stopped") return resultOf(before.value);
     const names = before.value.map(({ Id }) => Id);
+    const pauser = await this.pauserOf(before.value, signal);
+    if (pauser !== undefined) await barStarts(this.systemctl, names, pauser, signal);
+    if (resultOf(before.value).state === "stopped") return resultOf(before.value);
+    const over = new AbortController();
+    using cleanup = new DisposableStack();
+    cleanup.defer(() => over.abort());
+    if (killAfterMs !== undefined) void this.kill(name, killAfterMs, over.signal);
     // At shutdown systemd has a stop of its own, which waits for the daemon. The state tells when the stop is over, because D-Bus may end first.
     const options = isShutdown ? ["--job-mode=ignore-dependencies", "--no-block"] : [];
     const order = await this.systemctl.run(["stop", ...options, "--", ...names], signal);
@@ -144,13 +160,18 @@ export class SystemdUnits {
   async status(name: string, signal: AbortSignal): Promise<OperationResult> {
     const untilMs = this.clock.nowMs() + CHECK_WAITS_MS;
     const isSlow = (one: Unit): boolean => one.Job !== "" && this.clock.nowMs() > untilMs;
-    const isBusy = (one: Unit): boolean => isChanging(one) || isRestarting(one);
+    const isBusy = (one: Unit): boolean => !one.isOnDemand && (isChanging(one) || isRestarting(one));
     const unit = await this.until(name, signal, (one) => isBusy(one) && !isSlow(one));
     if (!unit.ok) return unit.answer;
     if (unit.value.some(isBusy)) return { ...resultOf(unit.value), pausedBy: "systemd" };
-    const down = unit.value.filter((one) => stateOf(one) !== "running");
-    const isPaused = down.length > 0 && down.every(wasStopped) && (await isPackageManagerAtWork());
-    return { ...resultOf(unit.value), ...(isPaused && { pausedBy: "the package manager" }) };
+    if ((await this.pauserOf(unit.value, signal)) === undefined) return resultOf(unit.value);
+    // Many programs end with an error code when they are stopped.
+    const isStopped = unit.value.every((one) => stateOf(one) !== "running" && !hasSurvivors(one));
+    return {
+      ...resultOf(unit.value),
+      ...(isStopped && { state: "stopped" }),
+      pausedBy: "the package manager",
+    };
   }
 
   /**
@@ -202,13 +223,34 @@ export class SystemdUnits {
     return orderBefore({ systemctl: this.systemctl, processes: this.processes }, names, service, signal);
   }
 
-  /** Waits until no unit is changing its state or `isPending`. */
+  /** The process id of a package manager that may have stopped the unit. */
+  private async pauserOf(units: UnitWithParts, signal: AbortSignal): Promise<number | undefined> {
+    const down = units.filter((one) => !one.isOnDemand && stateOf(one) !== "running");
+    return down.length > 0 && down.every(wasStopped) ? packageManager(this.processes, signal) : undefined;
+  }
+
+  /** From `afterMs` on, kills what still runs of the unit. `ExecStop` goes on, because it may be ending a container. */
+  private async kill(name: string, afterMs: number, signal: AbortSignal): Promise<void> {
+    for (
+      await pause(this.clock, afterMs, signal);
+      !signal.aborted;
+      await pause(this.clock, POLL_MS.longest, signal)
+    ) {
+      const read = await readUnit(this.systemctl, name, signal);
+      for (const { Id, ControlPID } of read.ok ? read.value.filter((one) => one.ControlGroup !== "") : []) {
+        const who = Number(ControlPID) > 0 ? "main" : "all";
+        await this.systemctl.run(["kill", "--signal=KILL", `--kill-who=${who}`, "--", Id], signal);
+      }
+    }
+  }
+
+  /** Waits until no unit is changing its state or `isPending`. A service that is started on demand may do so at any time. */
   private settled(
     name: string,
     signal: AbortSignal,
     isPending: (unit: Unit) => boolean = isRestarting,
   ): Promise<Answered<UnitWithParts>> {
-    return this.until(name, signal, (unit) => isChanging(unit) || isPending(unit));
+    return this.until(name, signal, (unit) => !unit.isOnDemand && (isChanging(unit) || isPending(unit)));
   }
 
   /** Waits until no unit `isBusy`. */
@@ -227,14 +269,14 @@ export class SystemdUnits {
     }
   }
 
-  /** As `settled`, and gives killed processes some time to go. */
+  /** Waits until no unit is changing its state or `isPending`, and gives killed processes some time to go. */
   private async ended(
     name: string,
     signal: AbortSignal,
     isPending: (unit: Unit) => boolean,
   ): Promise<Answered<UnitWithParts>> {
     for (let checks = 1; ; checks += 1) {
-      const read = await this.settled(name, signal, isPending);
+      const read = await this.until(name, signal, (unit) => isChanging(unit) || isPending(unit));
       if (!read.ok || !read.value.some(hasSurvivors) || checks === SURVIVOR_CHECKS) return read;
       await pause(this.clock, POLL_MS.longest, signal);
     }

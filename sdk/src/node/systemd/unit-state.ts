@@ -18,20 +18,28 @@ const PROPERTIES = [
   "ConditionResult",
   "ConditionTimestampMonotonic",
   "ControlGroup",
+  "KillMode",
   "MainPID",
+  "ExecMainPID",
+  "ControlPID",
   "Type",
   "TimeoutStartUSec",
   "TimeoutStopUSec",
   "ConsistsOf",
   "TriggeredBy",
+  "Triggers",
   "Wants",
   "Requires",
 ] as const;
 
-export type Unit = Readonly<Record<(typeof PROPERTIES)[number], string>>;
+export interface Unit extends Readonly<Record<(typeof PROPERTIES)[number], string>> {
+  /** A socket, timer or path starts it on demand. It need not run, but must stop with that unit. */
+  readonly isOnDemand?: boolean;
+}
+
 /**
  * A unit, and then those that it starts and that belong to it: sockets, which would start it again, and the services of a unit without a process, such
- * as `postgresql.service`.
+ * as `postgresql.service`. Last come the services that it starts on demand.
  */
 export type UnitWithParts = readonly [Unit, ...Unit[]];
 
@@ -47,8 +55,11 @@ export async function readUnit(
   const hasNoProcess = unit.Type === "oneshot" || name.endsWith(".target");
   const own = new Set(wordsOf(`${unit.TriggeredBy} ${hasNoProcess ? unit.ConsistsOf : ""}`));
   const names = [...own].filter((part) => started.has(part));
-  const parts = await systemctl.show(names, PROPERTIES, signal);
-  return parts.ok ? { ok: true, value: [unit, ...parts.value.filter(mustKeepRunning)] } : parts;
+  const parts = await systemctl.show([...names, ...wordsOf(unit.Triggers)], PROPERTIES, signal);
+  if (!parts.ok) return parts;
+  const lasting = parts.value.slice(0, names.length).filter(mustKeepRunning);
+  const onDemand = parts.value.slice(names.length).map((part) => ({ ...part, isOnDemand: true }));
+  return { ok: true, value: [unit, ...lasting, ...onDemand] };
 }
 
 function mustKeepRunning(part: Unit): boolean {
@@ -84,9 +95,11 @@ export function wasStopped(unit: Unit): boolean {
   return ["inactive", "failed"].includes(unit.ActiveState) && !hasEndedByItself;
 }
 
-/** systemd has given up a stop, because a process cannot be killed. */
-export function hasSurvivors({ ActiveState, ControlGroup }: Unit): boolean {
-  return ActiveState === "failed" && ControlGroup !== "";
+/** systemd has given up a stop, because a process cannot be killed. Processes that `KillMode` spares, such as sessions, do not count. */
+export function hasSurvivors(unit: Unit): boolean {
+  if (unit.ActiveState !== "failed" || unit.ControlGroup === "" || unit.KillMode === "none") return false;
+  const hasMainProcess = Number(unit.ExecMainPID) > 0 && Number(unit.ExecMainExitTimestampMonotonic) === 0;
+  return unit.KillMode !== "process" || hasMainProcess;
 }
 
 export function stateOf(unit: Unit): ResourceState {
@@ -98,9 +111,10 @@ export function resultOf(units: UnitWithParts): Extract<OperationResult, { ok: t
   if (units.every((unit) => stateOf(unit) === "stopped")) return { ok: true, state: "stopped" };
   const exited = units.find(({ Result }) => Result === "exit-code");
   const advice = exited === undefined ? "" : `; see ${advised`journalctl -u ${exited.Id}`}`;
-  if (units.some((unit) => stateOf(unit) !== "running"))
+  const lasting = units.filter(({ isOnDemand }) => isOnDemand !== true);
+  if (lasting.some((unit) => stateOf(unit) !== "running"))
     return { ok: true, state: "failed", reason: units.map(stateText).join(", and ") + advice };
-  const pid = units.map(({ MainPID }) => Number(MainPID)).find((one) => one > 0);
+  const pid = lasting.map(({ MainPID }) => Number(MainPID)).find((one) => one > 0);
   return { ok: true, state: "running", ...(pid !== undefined && { pid }) };
 }
 

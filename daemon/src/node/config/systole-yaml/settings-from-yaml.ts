@@ -1,4 +1,5 @@
 // Reads the settings of the cluster from a systole.yaml that is the whole configuration: the same settings as ha.cf would give. Pure.
+import { isIP } from "node:net";
 import { posix } from "node:path";
 import type { ClientProgram } from "@systole/core";
 import type { Failback } from "@systole/core/ports";
@@ -213,9 +214,13 @@ function addUnicast(
   }
   const network = draft.networks;
   draft.networks += 1;
+  const [, own = {}] =
+    Object.entries(around.nodes).find(([name]) => name.toLowerCase() === around.self) ?? [];
+  const source = addressesOf(own)[network] ?? "";
+  const from = isIP(source.replace(/%.*/, "")) === 0 ? {} : { source };
   // A single node has no peer address. It broadcasts, so that nodes that join later hear it.
   if (Object.keys(around.nodes).every((name) => name.toLowerCase() === around.self))
-    return addMedium({ kind: "bcast", interface: device, port, at }, draft, around);
+    return addMedium({ ...common, ...from, kind: "bcast" }, draft, around);
   reportRepeatedAddresses(network, around);
   const targets = new Set<string>();
   for (const [name, node] of Object.entries(around.nodes)) {
@@ -224,7 +229,7 @@ function addUnicast(
     if (target === undefined) reportNoAddress(name, network, at, around);
     else if (!targets.has(target)) {
       targets.add(target);
-      addMedium({ ...common, address: target, node: name.toLowerCase() }, draft, around);
+      addMedium({ ...common, ...from, address: target, node: name.toLowerCase() }, draft, around);
     }
   }
 }
