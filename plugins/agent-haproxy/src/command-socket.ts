@@ -24,7 +24,7 @@ export async function connected(path: string, signal: AbortSignal): Promise<Sock
 
 export async function answerTo(command: string, path: string, signal: AbortSignal): Promise<string> {
   const socket = await connected(path, signal);
-  socket.write(`${command}\n`);
+  socket.end(`${command}\n`);
   let answer = "";
   for await (const chunk of socket) if ((answer += String(chunk)).length > MAX_ANSWER_CHARACTERS) break;
   return answer;

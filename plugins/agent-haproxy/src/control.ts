@@ -105,7 +105,7 @@ export class Control {
     const sockets = await listenersOf(worker);
     const failure = await (master === undefined
       ? this.launch(proxy, ["-sf", `${worker.pid}`], signal)
-      : reloadMaster(master, signal));
+      : reloadMaster(master, this.clock, signal));
     // A new worker may have some ports while it still waits for another. The old one closes its own only when the new one has all.
     const hasRetired = async (): Promise<boolean> => !(await listenersOf(worker)).isSupersetOf(sockets);
     return failure ?? this.newWorker(proxy, before, signal, hasRetired);
@@ -256,7 +256,7 @@ function causeIn(output: string): string {
 }
 
 /** Returns when the master has loaded its files or refused them. One without a command socket gets a signal, and tells nothing. */
-async function reloadMaster(master: RunningProcess, signal: AbortSignal): Outcome {
+async function reloadMaster(master: RunningProcess, clock: Clock, signal: AbortSignal): Outcome {
   const paths = valuesOf(master.args, "-S").map((address) => /^(?:unix@)?(\/[^,]*)/.exec(address)?.[1]);
   const path = paths.find((one) => one !== undefined);
   const ask = async (command: string): Promise<string | undefined> =>
@@ -265,9 +265,13 @@ async function reloadMaster(master: RunningProcess, signal: AbortSignal): Outcom
   if (signal.aborted) return ABORTED;
   if (answer === undefined) return void send(master, "SIGUSR2");
   if (answer.startsWith("Success=0")) return failed(`HAProxy kept its old configuration: ${causeIn(answer)}`);
-  // Before 2.7 the result is only in the list of processes.
-  const isRefused = answer === "" && /\[failed: [1-9]/.test((await ask("show proc")) ?? "");
-  return isRefused ? failed("HAProxy kept its old configuration: see its log") : undefined;
+  // Before 2.7 the result is only in the list of processes, which the master gives when it is back.
+  let list = answer;
+  while (list === "" && isAlive(master) && !signal.aborted) {
+    await pause(clock, POLL_MS, signal);
+    list = (await ask("show proc")) ?? "";
+  }
+  return /\[failed: [1-9]/.test(list) ? failed("HAProxy kept its old configuration: see its log") : undefined;
 }
 
 function isReplaced(now: Survey, before: Running | undefined): boolean {

@@ -77,11 +77,11 @@ describe.runIf(mayUnshare && mayUseNginx)("in another network namespace", () => 
 });
 
 test.runIf(mayUseNginx)("workers that hold only a socket of UDP are found without their master", async () => {
-  const modules = "load_module /usr/lib/nginx/modules/ngx_stream_module.so;";
-  const stream = `stream { server { listen 127.0.0.1:${fixture.site.port} udp; return hello; } }`;
+  const { directory, file, pidFile, port } = fixture.site;
   await writeFile(
-    fixture.site.file,
-    `${modules} pid ${fixture.site.pidFile}; error_log /dev/null; events {} ${stream}`,
+    file,
+    `load_module /usr/lib/nginx/modules/ngx_stream_module.so; pid ${pidFile}; error_log ${directory}/error.log;
+    worker_processes 2; events {} stream { server { listen 127.0.0.1:${port} udp; return hello; } }`,
   );
   expect([await start(), await status()]).toEqual([running, running]);
   await orphanWorkers();

@@ -64,7 +64,7 @@ describe("readConfiguration", () => {
       daemon: false,
       masterProcess: false,
     });
-    expect(sockets(configuration)).toBe("0.0.0.0:5432 0.0.0.0:25");
+    expect(sockets(configuration)).toBe("0.0.0.0:53 0.0.0.0:5432 0.0.0.0:25");
     expect(sockets(await read({ "nginx.conf": "events {}" }))).toBe("");
   });
 
