@@ -110,7 +110,8 @@ function endOfLine(text: string, start: number): number {
 }
 
 /** A brace, or what may hide one: a long string or comment, a comment, or a string. */
-const LUA_TOKEN = /[{}]|(?:--)?\[(=*)\[[^]*?(?:\]\1\]|$)|--.*|"(?:\\[^]|[^"\\\n])*"?|'(?:\\[^]|[^'\\\n])*'?/g;
+const LUA_TOKEN =
+  /[{}]|(?:--)?\[(={0,16})\[[^]*?(?:\]\1\]|$)|--.*|"(?:\\[^]|[^"\\\n])*"?|'(?:\\[^]|[^'\\\n])*'?/g;
 
 function endOfLuaBlock(text: string, start: number): number {
   let depth = 0;

@@ -134,6 +134,13 @@ describe("stop", () => {
     expect(await systemctl.calls()).not.toContain("reset-failed");
   });
 
+  it("succeeds when the unit's KillMode spares the processes that survive it", async () => {
+    await systemctl.set("active", "active");
+    await systemctl.set("properties", "KillMode=process");
+    await systemctl.simulate("has-survivors");
+    expect(await agent.stop(web, live())).toEqual({ ok: true, state: "stopped" });
+  });
+
   it("fails with systemd's reason when systemd refuses it", async () => {
     await systemctl.set("active", "active");
     await systemctl.simulate("stop-fails");

@@ -14,6 +14,8 @@ export interface ClaimedGroup {
   readonly isAddress: readonly boolean[];
   /** Resources whose failures are ignored (`on-fail ignore`). */
   readonly ignored: readonly string[];
+  /** Each of its resources may run on two nodes. Absent for a copy. */
+  readonly mayRunTwice?: boolean;
   /** The node on which this copy runs. Absent: the group has no copies, and may run on any node. */
   readonly node?: string;
 }
@@ -24,7 +26,8 @@ export function claimedGroups({ nodes, groups, placement }: ClusterPlan): readon
     const ignored = resources.filter(({ rules }) => rules?.onFail === "ignore").map(({ name }) => name);
     const isAddress = resources.map((member) => member.isAddress === true);
     const rule = placement?.groups.find(({ name }) => name === key);
-    if (!hasCopies(rule)) return [{ key, group: key, resources: names, isAddress, ignored }];
+    const mayRunTwice = resources.every(({ canHandOver }) => canHandOver === true);
+    if (!hasCopies(rule)) return [{ key, group: key, resources: names, isAddress, ignored, mayRunTwice }];
     return nodes.flatMap(({ name: node }) =>
       suffixes(rule).map((suffix) => ({
         key: `${key}@${node}${suffix}`,

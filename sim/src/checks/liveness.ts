@@ -74,18 +74,22 @@ export class LateServiceCheck implements Observer {
     const living = [...nodes.values()].filter(({ alive }) => alive);
     const isFair = network.cuts.size === 0 && loss + corruption <= FAIR_LOSS && lateShare === 0;
     const isHealthy = failures.size === 0 && switches.size === 0 && squatted.size === 0;
-    // A witness without its store cannot tell what it has confirmed to the nodes that are down (docs/record.md).
-    const needsMajority =
-      this.around === "majority" ||
-      (plan.placement !== undefined && plan.quorums.get("witness")?.hasForgotten?.() === true);
-    const isMajority = !needsMajority || living.length * 2 > plan.nodes.length;
+    const isMajority = this.around !== "majority" || living.length * 2 > plan.nodes.length;
     return (
       isFair &&
       isHealthy &&
       isMajority &&
+      (plan.placement === undefined || !this.mayLackRecord()) &&
       living.length > 0 &&
       living.every((node) => canServe(node) && !this.hasHangingAgent(node))
     );
+  }
+
+  /** A witness without its store cannot tell what it has confirmed to the nodes that are down (docs/record.md). */
+  private mayLackRecord(): boolean {
+    const { nodes, plan } = this.cluster;
+    const living = [...nodes.values()].filter(({ alive }) => alive);
+    return plan.quorums.get("witness")?.hasForgotten?.() === true && living.length * 2 <= plan.nodes.length;
   }
 
   /** Whether an operation of an agent takes much longer than usual. It may do so until its timeout. */
@@ -101,7 +105,7 @@ export class LateServiceCheck implements Observer {
     }
     return this.groups
       .filter((group) => runsOn(this.cluster, group).length === 0 && !this.hasFailed(group))
-      .filter((group) => this.isAllowed(group))
+      .filter((group) => this.isAllowed(group) && (group.mayRunTwice === true || !this.mayLackRecord()))
       .map(({ key }) => `no node serves ${key}`);
   }
 

@@ -29,9 +29,12 @@ stop) sleep 2; pkill -x labour && pkill -x session && echo worker >> /root/stopp
 status) pgrep -x labour >/dev/null && echo running || echo stopped ;;
 esac
 `;
-/** `systemd-run` returns before its program has begun. */
-const HOLD_LOCK = `systemd-run --unit=installer flock /var/lib/dpkg/lock sleep 600
-for _ in $(seq 300); do flock --nonblock /var/lib/dpkg/lock true || exit 0; sleep 0.1; done; exit 1`;
+/** Begins to install a package that never finishes. `systemd-run` returns before its program has begun. */
+const INSTALL = `mkdir -p slow/DEBIAN; rm -f /run/slow
+printf 'Package: slow\\nVersion: 1\\nArchitecture: all\\nMaintainer: -\\nDescription: slow\\n' > slow/DEBIAN/control
+printf '#!/bin/sh\\ntouch /run/slow; sleep 600\\n' > slow/DEBIAN/postinst; chmod +x slow/DEBIAN/postinst
+dpkg-deb -b slow && systemd-run --collect --unit=installer dpkg -i /root/slow.deb
+for _ in $(seq 300); do [ -e /run/slow ] && exit 0; sleep 0.1; done; exit 1`;
 const SERVICES = ["systemd:storage", "systemd:postgresql", "lsb:old", "worker", "systemd:shop"];
 
 let site: Site;
@@ -110,7 +113,7 @@ it(
   { tags: "soak" },
   async () => {
     const runs = async () => (await alpha.run("systemctl is-active postgresql@15-main")).stdout.trim();
-    await alpha.must(HOLD_LOCK);
+    await alpha.must(INSTALL);
     const events = await eventsDuring(alpha, async () => {
       await alpha.must("systemctl stop postgresql@15-main");
       await expect.poll(() => statusOf(alpha), PATIENCE).toContain("the package manager is at work");
@@ -121,14 +124,14 @@ it(
     });
     expect([events.includes("resource.paused"), events.includes("resource.failed")]).toEqual([true, false]);
 
-    await alpha.must(HOLD_LOCK);
+    await alpha.must(INSTALL);
     const crash = await eventsDuring(alpha, async () => {
       await alpha.must("kill -9 $(pgrep -o postgres)");
       await expect.poll(() => statusOf(alpha), PATIENCE).toContain("failed");
       await runsOn(alpha);
     });
     expect(crash).not.toContain("resource.paused");
-    await alpha.must("systemctl stop installer; systole cleanup");
+    await alpha.must("systemctl stop installer; dpkg --purge slow; systole cleanup");
   },
 );
 
@@ -186,6 +189,20 @@ it("stops the group in its order when the machine reboots", async () => {
   expect(await alpha.must("journalctl -b -1 -o cat | sed -n '/will reboot/,$p'")).not.toMatch(
     /ordering cycle|timed out|resource\.(stop-)?failed/,
   );
+  await runsOn(bravo);
+  await alpha.must("systole takeover");
+});
+
+it("ends the units of a daemon that hangs", async () => {
+  await runsOn(alpha);
+  await alpha.must("systemctl kill --kill-who=main --signal=STOP systole");
+  await expect
+    .poll(async () => (await bravo.run("systemctl is-active storage")).stdout, PATIENCE)
+    .toBe("active\n");
+  expect((await alpha.run("systemctl is-active storage shop postgresql@15-main")).stdout).not.toMatch(
+    /^active/m,
+  );
+  await alpha.must("systemctl kill --kill-who=main --signal=CONT systole");
   await runsOn(bravo);
   await alpha.must("systole takeover");
 });

@@ -27,6 +27,13 @@ describe("when the guard removes addresses", () => {
     expect(duty.held).toEqual([]);
   });
 
+  it("acts for units without any address", () => {
+    const duty = new GuardDuty(AFTER_MS);
+    duty.hear({ kind: "units", names: ["mailer.service"] }, 1000);
+    expect(duty.judge(1000)).toEqual({ kind: "rest", untilMs: 1000 + AFTER_MS });
+    expect(duty.judge(1000 + AFTER_MS).kind).toBe("remove");
+  });
+
   it("removes addresses when the last sign of life was sent too long ago", () => {
     const duty = new GuardDuty(AFTER_MS);
     duty.hear(hold(), 1000);
