@@ -109,17 +109,19 @@ function endOfLine(text: string, start: number): number {
   return end === -1 ? text.length : end;
 }
 
-/** A brace, or what may hide one: a long string or comment, a comment, or a string. */
-const LUA_TOKEN =
-  /[{}]|(?:--)?\[(={0,16})\[[^]*?(?:\]\1\]|$)|--.*|"(?:\\[^]|[^"\\\n])*"?|'(?:\\[^]|[^'\\\n])*'?/g;
+/** A brace, or the beginning of what may hide one: a long string or comment, a comment, or a string. */
+const LUA_TOKEN = /[{}"']|(?:--)?\[(={0,16})\[|--/g;
 
 function endOfLuaBlock(text: string, start: number): number {
-  let depth = 0;
-  LUA_TOKEN.lastIndex = start;
-  for (const { 0: token, index } of text.matchAll(LUA_TOKEN)) {
-    if (token === "{") depth += 1;
-    if (token === "}") depth -= 1;
-    if (depth === 0) return index + 1;
+  for (let [at, depth] = [start, 0]; ;) {
+    LUA_TOKEN.lastIndex = at;
+    const found = LUA_TOKEN.exec(text);
+    if (found === null) return text.length;
+    const { 0: token, 1: level, index } = found;
+    if (token === "}" && depth === 1) return index + 1;
+    if (token === "{" || token === "}") [at, depth] = [index + 1, depth + (token === "{" ? 1 : -1)];
+    else if (token === "--") at = endOfLine(text, index);
+    else if (level === undefined) at = quotedWord(text, index).end;
+    else at = text.indexOf(`]${level}]`, index) + 1 || text.length;
   }
-  return text.length;
 }

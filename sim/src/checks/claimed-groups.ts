@@ -21,7 +21,7 @@ export interface ClaimedGroup {
 }
 
 export function claimedGroups({ nodes, groups, placement }: ClusterPlan): readonly ClaimedGroup[] {
-  return groups.flatMap(({ key, resources }) => {
+  return groups.flatMap(({ key, resources }): readonly ClaimedGroup[] => {
     const names = resources.map(({ name }) => name);
     const ignored = resources.filter(({ rules }) => rules?.onFail === "ignore").map(({ name }) => name);
     const isAddress = resources.map((member) => member.isAddress === true);
