@@ -84,7 +84,7 @@ export function prospectsOf(
   const left = standpoints.filter(({ node }) => !gone.includes(node));
   const holder = holderAmong(left);
   const askers = left.filter(
-    (one) => permissionsOf({ ...rules, ...one, winner: undefined }, losses).needsLease,
+    (one) => permissionsOf({ ...rules, ...one, winner: undefined }, losses, standpoints).needsLease,
   );
   const rivals = askers
     .filter(({ present }) => askers.some(({ node }) => !present.includes(node)))
@@ -136,7 +136,11 @@ function prospectsWith(
     .toSorted((one, other) => reachOf(other) - reachOf(one))
     .map((one) => ({
       ...one,
-      ...permissionsOf({ ...rules, ...one, leaseHolder: one.leaseHolder ?? holder, winner }, losses),
+      ...permissionsOf(
+        { ...rules, ...one, leaseHolder: one.leaseHolder ?? holder, winner },
+        losses,
+        standpoints,
+      ),
     }));
   // As in `coordinatorOf`.
   const coordinator = survivors.find(({ noService }) => noService === undefined);
@@ -166,7 +170,7 @@ function prospectsWith(
 
 const NO_NODE: Hindrance = { cause: "placement", why: "no other node is there" };
 
-function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
+function permissionsOf(side: Side, losses: readonly Loss[], standpoints: readonly Standpoint[]): Permissions {
   const { isolation } = side;
   const [gone, deleted] = [goneAfter(losses), namesOf(losses, "deleted")];
   const members = side.members.filter((name) => !deleted.includes(name));
@@ -181,7 +185,12 @@ function permissionsOf(side: Side, losses: readonly Loss[]): Permissions {
   const isOutvoted = answerWith(staying, before).verdict === "denied" && side.winner === undefined;
   const givesWay =
     isolation === "release" && (isOutvoted || answerWith(left, before).verdict === "unreachable");
-  const promises = [...before, ...(givesWay ? stopped : []).map((name) => [name, staying] as const)];
+  // A node gives way to all that it reaches, which may be more than this side does.
+  const heirsOf = (name: string): readonly string[] =>
+    (standpoints.find(({ node }) => node === name)?.present ?? members).filter(
+      (one) => members.includes(one) && !stopped.includes(one),
+    );
+  const promises = [...before, ...(givesWay ? stopped : []).map((name) => [name, heirsOf(name)] as const)];
   const { verdict, why, isLease = false } = answerWith(left, promises);
   const gaveWay = [...side.gaveWay, ...(givesWay ? stopped : [])];
   const counted = members.filter((name) => !gaveWay.includes(name) || left.includes(name));

@@ -453,7 +453,7 @@ export class Runner {
 
   /** See giving-up.ts. */
   private giveUp(member: Member, reason: string, nowMs: number): void {
-    if (this.wish === "stop" && !this.urgent.isOn) this.urgent.turn(true, nowMs);
+    if (this.wish === "stop" && !this.urgent.isOn) this.withdraw(nowMs);
     if (this.startFailure !== undefined) return;
     this.startFailure = { resource: member.name, kind: "error", reason };
     if (member.failures.count() === 0) member.failures.note(nowMs);

@@ -152,11 +152,18 @@ export class UrgentStop {
   }
 
   tick(nowMs: number): void {
-    if (nowMs >= this.deadline()) this.removeAddresses();
+    if (nowMs >= this.deadline()) this.remove(this.members.filter(waitsForItsTurn));
   }
 
+  /** At once, and also where no check has told yet whether they are here. */
   removeAddresses(): void {
-    for (const member of this.members.filter(waitsForItsTurn)) {
+    this.remove(
+      this.members.filter((one) => waitsForItsTurn(one) || (one.isAddress && one.state === "unknown")),
+    );
+  }
+
+  private remove(addresses: readonly Member[]): void {
+    for (const member of addresses) {
       member.state = "stopping";
       this.removals.set(this.operation.runUntracked(member, "stop", { urgent: true }), member);
     }
@@ -170,5 +177,5 @@ export class UrgentStop {
 }
 
 function waitsForItsTurn({ isAddress, state }: Member): boolean {
-  return isAddress && state !== "stopped" && state !== "stopping";
+  return isAddress && !["stopped", "stopping", "unknown"].includes(state);
 }
