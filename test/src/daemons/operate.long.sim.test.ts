@@ -63,7 +63,7 @@ it.each([
   ["stop", 3, "", /^$/],
   ["stop", 3, MAJORITY, /afterwards .* without bravo: charlie would have no quorum/],
   ["stop", 2, "", /afterwards no node would serve web without bravo/],
-  ["stop", 2, MAJORITY, /no other node can serve web: bravo would have no quorum; `systole node standby`/],
+  ["stop", 2, MAJORITY, /afterwards no node would serve web without bravo/],
   ["node standby", 3, MAJORITY, /^$/],
   ["node standby", 2, "", /afterwards no node would serve web without bravo/],
   ["node standby bravo", 3, RESTING, /afterwards no node would serve web without alpha/],

@@ -152,8 +152,8 @@ describe.each([
     const { cluster, steps } = started(isPlaced, {});
     cluster.durationsMs.set("alpha nginx stop", 5000);
     cluster.offer(cluster.node("alpha"), { kind: "obstacles.changed", obstacles: [["ip", "no link"]] });
-    cluster.run(500, () => expect(cluster.holders("ip").length).toBeLessThan(2));
-    expect([cluster.holders("ip"), steps("alpha")]).toEqual([["bravo"], ["stop ip", "stop nginx"]]);
+    cluster.run(150, () => expect(cluster.holders("ip").length).toBeLessThan(2));
+    expect([cluster.holders("ip"), steps("alpha")]).toEqual([["bravo"], ["stop nginx", "stop ip"]]);
     cluster.run(6000);
     expect(cluster.holders("nginx")).toEqual(["bravo"]);
   });

@@ -178,10 +178,13 @@ it("a node that starts learns from its peers which nodes are off", () => {
   expect(cluster.view("bravo").fencing).toBeUndefined();
 });
 
-it("the last node may take long to stop when the others have left in order", () => {
+it("the last node serves on when the others have left in order, and may take long to stop", () => {
   const cluster = boot(THREE);
   cluster.durationsMs.set("alpha db stop", 20_000);
   for (const name of ["bravo", "charlie"]) cluster.stop(name);
+  cluster.run(30_000);
+  expect([cluster.resets, cluster.holders("db")]).toEqual([[], ["alpha"]]);
+  cluster.stop("alpha");
   cluster.run(30_000);
   expect([cluster.resets, cluster.holders("db")]).toEqual([[], []]);
 });

@@ -487,7 +487,10 @@ class GroupDecisions {
     }
     if (decision.wish === "run" && group.runner.wanted() !== "run") group.forgetFailure();
     if (decision.wish === "stop") this.limitStop(group, world);
+    // No client would notice how its services end.
+    const isUnused = group.spec.isStateless === true && group.isUnreachable() && group.runningHere();
     group.runner.want(decision.wish, nowMs, this.isUrgent(group, world));
+    if (isUnused && group.runner.urgent.isOn) group.runner.urgent.removeAddresses();
     group.runner.standBy(decision.wish === "stop" && standsBy(group, facts, world, director), nowMs);
     return false;
   }

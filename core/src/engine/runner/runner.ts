@@ -407,7 +407,7 @@ export class Runner {
   stuck(): boolean {
     if (!this.failedStops.isStuck()) return false;
     return (
-      this.kind.isStateless !== true || this.members.some((one) => one.isAddress && one.state === "failed")
+      this.kind.isStateless !== true || this.members.some((one) => one.isAddress && one.state !== "stopped")
     );
   }
 
