@@ -15,7 +15,7 @@ import {
   type Token,
   durationText,
 } from "@systole/sdk";
-import { entriesOf, fittingPrefixLength, heldAddresses } from "./address-placement.js";
+import { entriesOf, firstInNetwork, fittingPrefixLength, heldAddresses } from "./address-placement.js";
 import { broadcastOf } from "./address-text.js";
 import { ADDRESS_LIMITS, type AddressConfig } from "./address-timing.js";
 import { ContestedAddress } from "./contested-address.js";
@@ -27,7 +27,7 @@ import { Silence } from "./silence.js";
 export const Keeper: Token<AddressKeeper> = token<AddressKeeper>("ipaddr-keeper", 1);
 
 interface Kept extends Leased {
-  readonly contested: ContestedAddress;
+  contested: ContestedAddress;
   readonly takenAtMs: number;
   /** See `GuardedAddress`. */
   readonly hasRules: boolean;
@@ -36,6 +36,8 @@ interface Kept extends Leased {
   isMissing: boolean;
   /** It is about to become silent, and is not announced any more. */
   isYielding: boolean;
+  /** The machine's own address in the same network, once that has left the interface. This address follows it, as onto a bridge. */
+  follows?: string;
   /** Why the address is no longer kept, for the operator. */
   givenUp?: string;
 }
@@ -101,9 +103,7 @@ export class AddressKeeper implements Startable {
   /** Adds the address with its lease, and keeps it from now on. `hasRules`: see `GuardedAddress`. Throws the network's errors. */
   async hold(place: AddressSpec, hasRules = false): Promise<"added" | "present"> {
     const id = scopedAddress(place);
-    if (!this.#links.has(place.interface))
-      for (const link of await this.#init.network.links.list())
-        if (link.name === place.interface) this.#links.set(link.name, link);
+    if (!this.#links.has(place.interface)) await this.#watchLink(place.interface);
     const silent = this.#silent.get(id);
     await this.stopKeeping(id);
     this.#silence.guard?.hold({ ...place, hasRules });
@@ -118,11 +118,7 @@ export class AddressKeeper implements Startable {
       lossesMs: [],
       isMissing: false,
       isYielding: false,
-      contested: new ContestedAddress(
-        this.#init,
-        place,
-        () => this.#isKept(kept) && this.#silence.isOwnerForPeers(),
-      ),
+      contested: this.#contestedAt(place, () => kept),
     };
     // The lease of a silent address must be shortened, unless that of many addresses is even longer.
     const isShortEnough = silent !== undefined && endOf(silent) <= endOf(kept) && (await this.#isThere(kept));
@@ -240,6 +236,19 @@ export class AddressKeeper implements Startable {
     );
   }
 
+  async #watchLink(name: string): Promise<void> {
+    for (const link of await this.#init.network.links.list())
+      if (link.name === name) this.#links.set(name, link);
+  }
+
+  #contestedAt(place: AddressSpec, kept: () => Kept): ContestedAddress {
+    return new ContestedAddress(
+      this.#init,
+      place,
+      () => this.#isKept(kept()) && this.#silence.isOwnerForPeers(),
+    );
+  }
+
   /** Listening begins with a question to the network, which must not delay the announcements of many addresses. */
   #listenSoon(kept: Kept): void {
     if (this.#watchesLeft === 0) return void this.#unwatched.add(kept);
@@ -337,9 +346,8 @@ export class AddressKeeper implements Startable {
 
   #heard(event: LinkEvent): void {
     if (event.kind === "link") return this.#linkChanged(event.interface);
-    const { family, owner, prefixLength, interface: name } = event.held;
-    if (family === 4 && owner === undefined && this.#links.has(name) && !this.#isOrderDue)
-      this.#fitToOwnAddresses().catch(() => undefined);
+    const { prefixLength, interface: name } = event.held;
+    if (!this.isOfCluster(event.held)) this.#ownAddressChanged(event.held, event.change === "added");
     if (event.change === "added") return;
     const kept = this.#kept.get(scopedAddress(event.held));
     if (kept === undefined || kept.givenUp !== undefined) return;
@@ -412,7 +420,20 @@ export class AddressKeeper implements Startable {
     this.#init.log.info("address.interface-back", { ...whereOf(kept), result });
   }
 
-  /** Adds the cluster's addresses again where they have come before the machine's own, as when a DHCP client has replaced that, or changed its mask. */
+  #ownAddressChanged(own: HeldAddress, isAdded: boolean): void {
+    let matters = own.family === 4 && this.#links.has(own.interface);
+    for (const kept of this.#kept.values()) {
+      if (!isAdded && firstInNetwork(kept.spec.address, [kept.spec.interface], [own]))
+        kept.follows = own.address;
+      matters ||= kept.follows === own.address;
+    }
+    if (matters && !this.#isOrderDue) this.#fitToOwnAddresses().catch(() => undefined);
+  }
+
+  /**
+   * Adds the cluster's addresses again where they have come before the machine's own, as when a DHCP client has replaced that, changed its mask, or
+   * moved it to another interface.
+   */
   async #fitToOwnAddresses(): Promise<void> {
     const { network, log } = this.#init;
     const { isOfCluster } = this;
@@ -422,19 +443,23 @@ export class AddressKeeper implements Startable {
     const own = all.filter((held) => !isOfCluster(held));
     for (const [address, one] of [...this.#kept, ...this.#silent]) {
       const kept = this.#kept.get(address);
-      const prefixLength = fittingPrefixLength(one.spec, own, isOfCluster);
-      if (this.#reordered.has(one) || (!ahead.has(address) && prefixLength === one.spec.prefixLength))
-        continue;
+      const followed = own.flatMap((held) => (held.address === kept?.follows ? held.interface : []));
+      const name =
+        firstInNetwork(one.spec.address, [one.spec.interface, ...followed], own) ?? one.spec.interface;
+      const prefixLength = fittingPrefixLength({ ...one.spec, interface: name }, own, isOfCluster);
+      const fits = name === one.spec.interface && prefixLength === one.spec.prefixLength;
+      if (this.#reordered.has(one) || (fits && !ahead.has(address))) continue;
       this.#reordered.add(one);
       this.#changeNext(one, async () => {
         try {
           if (kept?.givenUp !== undefined || !this.#silence.isOwnerForPeers()) return;
           const before = one.spec;
-          one.spec = withPrefixLength(before, prefixLength);
+          one.spec = { ...withPrefixLength(before, prefixLength), interface: name };
           await network.addresses.remove(before);
           this.#silence.guard?.letGo(address);
           this.#silence.guard?.hold({ ...one.spec, hasRules: kept?.hasRules ?? true, silent: !kept });
           await network.addresses.add(one.spec);
+          if (kept !== undefined && name !== before.interface) await this.#arrived(kept);
         } finally {
           this.#reordered.delete(one);
         }
@@ -443,6 +468,14 @@ export class AddressKeeper implements Startable {
         kept?.contested.announceLater(0);
       });
     }
+  }
+
+  async #arrived(kept: Kept): Promise<void> {
+    await this.#watchLink(kept.spec.interface);
+    if (!this.#isKept(kept)) return;
+    kept.contested.close();
+    kept.contested = this.#contestedAt(kept.spec, () => kept);
+    this.#listenSoon(kept);
   }
 
   /** As `#change`, but after the change that is in progress. */

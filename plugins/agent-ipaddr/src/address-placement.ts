@@ -51,7 +51,7 @@ export function entriesOf(address: string, all: readonly HeldAddress[]): readonl
 }
 
 export interface AddressPlaces {
-  /** On the configured interface, or on any if none is configured. Several entries if the address has several prefixes. */
+  /** On the configured interface or its bridge or bond, or on any if none is configured. Several entries if the address has several prefixes. */
   readonly here: readonly HeldAddress[];
   /** On other interfaces but loopback. Empty for a link-local address, which is another address there. */
   readonly moved: readonly HeldAddress[];
@@ -61,13 +61,33 @@ export interface AddressPlaces {
 
 export function findAddress(wanted: WantedAddress, host: HostView): AddressPlaces {
   const held = entriesOf(wanted.address, host.addresses);
-  const isHere = (one: HeldAddress): boolean =>
-    wanted.interface === undefined || one.interface === wanted.interface;
+  const names = wanted.interface === undefined ? undefined : withMasters(wanted.interface, host);
+  const isHere = (one: HeldAddress): boolean => names?.includes(one.interface) ?? true;
   const elsewhere = isLinkLocal(wanted.address) ? [] : held.filter((one) => !isHere(one));
   const isLoopback = (name: string): boolean =>
     host.interfaces.some((link) => link.name === name && link.loopback);
   const moved = elsewhere.filter((one) => !isLoopback(one.interface));
   return { here: held.filter(isHere), moved, isOnLoopback: moved.length < elsewhere.length };
+}
+
+/** An interface, followed by the bond or bridge whose port it is. A bond may be the port of a bridge in turn. */
+function withMasters(name: string, { interfaces }: HostView): readonly string[] {
+  const masterOf = (link: NetworkInterface | undefined): NetworkInterface | undefined =>
+    interfaces.find(({ index }) => index === link?.master);
+  const master = masterOf(interfaces.find((link) => link.name === name));
+  return [name, master?.name, masterOf(master)?.name].filter((one) => one !== undefined);
+}
+
+/** The first of these interfaces on which the machine has an address in the network of `address`. */
+export function firstInNetwork(
+  address: string,
+  names: readonly string[],
+  own: readonly HeldAddress[],
+): string | undefined {
+  const beside = own.filter((one) => one.address !== address && contains(one, address));
+  return isLinkLocal(address)
+    ? undefined
+    : names.find((name) => beside.some((one) => one.interface === name));
 }
 
 /** `reason` tells the operator why this node cannot hold the address. */
@@ -89,7 +109,9 @@ export function placeAddress(
   isOfCluster: IsOfCluster = ({ owner }) => owner === "systole",
 ): Placement {
   const onLink = route?.onLinkPrefixLength === undefined ? undefined : route;
-  const name = wanted.interface ?? onLink?.interface;
+  const ports = wanted.interface === undefined ? [] : withMasters(wanted.interface, host);
+  const own = ports.length > 1 ? host.addresses.filter((one) => !isOfCluster(one)) : [];
+  const name = firstInNetwork(wanted.address, ports, own) ?? wanted.interface ?? onLink?.interface;
   if (name === undefined) {
     return {
       ok: false,

@@ -53,6 +53,20 @@ describeInLab("a change of the serving node's interface", () => {
     await expect.poll(() => ip(`route get ${GATEWAY}`), PATIENTLY).toContain(`src ${MASTER}`);
   });
 
+  it("is followed: the node's address moves onto a bridge with another name", async () => {
+    await ip(
+      "link set card nomaster",
+      "link add name br0 up type bridge",
+      "link set card master br0",
+      `address del ${MASTER}/24 dev eth0`,
+      ...OWN.map((line) => line.replace("eth0", "br0")),
+    );
+    await expect.poll(() => ip("address show dev br0"), PATIENTLY).toContain(CLUSTER_ADDRESS);
+    await settledOn(lab, "master");
+    expect(await ip("route show")).not.toContain("eth0");
+    expect(lab.node("master").logTail()).not.toContain("resource.failed");
+  });
+
   it("leaves the node able to hear a host that claims the address", async () => {
     await lab.gateway.must(["ip", "address", "add", `${CLUSTER_ADDRESS}/32`, "dev", "lo"]);
     await lab.gateway.must(["arping", "-U", "-c", "1", "-I", "eth0", CLUSTER_ADDRESS]);

@@ -89,6 +89,22 @@ describe.each([3, 4, 5])("the last of %i nodes with a majority", (count) => {
     expect(longestMs(cluster, 10_000, notOneServes)).toBe(0);
   });
 
+  it("takes each group over as soon as the last but one has stopped it", () => {
+    const group = (key: string) => ({ key, home: "master", resources: [{ name: key, agent: "nginx" }] });
+    const groups = [group("nginx"), group("slow")];
+    cluster = bootServing({ nodes: ["master", ...others], groups, isolation: "release", quorum });
+    for (const name of others.slice(1)) {
+      cluster.stop(name);
+      cluster.run(3000);
+    }
+    cluster.durationsMs.set("master slow stop", 10_000);
+    cluster.stop("master");
+    cluster.run(1000);
+    expect([...cluster.node("cluster1").running]).toEqual(["nginx"]);
+    cluster.run(15_000);
+    expect([...cluster.node("cluster1").running]).toEqual(["nginx", "slow"]);
+  });
+
   it("stops when the others fail", () => {
     for (const name of others) cluster.kill(name, true);
     cluster.run(5000);

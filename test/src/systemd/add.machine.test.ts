@@ -79,6 +79,11 @@ it("leaves the unit of a change that is undone enabled", async () => {
     await machine.must("systemctl is-enabled broken; ! grep broken /etc/ha.d/systole.yaml");
 });
 
+it("does not start them a second time on a machine that leaves", async () => {
+  expect(await all[2].must("systole leave 2>&1")).toContain("shop.service stays disabled");
+  expect((await states("shop"))[2]).toBe("disabled inactive");
+});
+
 it("leaves the units of a removed group stopped and disabled", async () => {
   await all[1].must("systole remove shop");
   for (const unit of ["shop", "mail"])

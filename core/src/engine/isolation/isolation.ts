@@ -88,6 +88,8 @@ export class IsolationWatch {
   pinged: boolean | undefined;
   /** The node that was added last, until it is active or a voter. It does not count as missing and has no vote, so adding a node cannot cost the quorum. */
   private newcomer: string | undefined;
+  /** The quorum was denied without the leaving nodes. They will give way, so their votes count from now on, and their groups need not wait. */
+  private needsLeaving = false;
 
   constructor(private readonly init: IsolationInit) {
     const { self, nextId, emit, deadMs = 0 } = init;
@@ -178,6 +180,7 @@ export class IsolationWatch {
   /** Whether this node can get the quorum once the leaving nodes are gone. One of them may still hold the lease of a witness. Undefined: not known yet. */
   quorumAnswers(nowMs: number): boolean | undefined {
     if (this.poll === undefined) return this.pinged !== false;
+    if (this.needsLeaving) return false;
     const verdict = this.poll.verdict(nowMs);
     if (verdict === "denied") return this.leaseHolder() !== undefined;
     return verdict === "asked" ? undefined : verdict === "granted";
@@ -196,7 +199,10 @@ export class IsolationWatch {
       this.newcomer = undefined;
     const counted = nodes.filter(({ name }) => name !== this.newcomer);
     const patience = this.racesForLease() ? this.patienceInRace : this.patience;
-    const seen = observe(this.init.lease?.counted(counted) ?? counted, ears, patience, watched, nowMs);
+    const isDenied = this.poll?.verdict(nowMs) === "denied" && this.leaseHolder() === undefined;
+    this.needsLeaving = watched.leaving.size > 0 && (this.needsLeaving || isDenied);
+    const peers = this.needsLeaving ? { ...watched, leaving: UNWATCHED.leaving } : watched;
+    const seen = observe(this.init.lease?.counted(counted) ?? counted, ears, patience, peers, nowMs);
     const abstains = watched.idle && this.init.record?.abstains() === true;
     const votes = votesOf([this.init.self, ...seen.certain], watched.promises).slice(1);
     this.poll?.tick(seen.doubtful && !abstains, votes, watched.idle, nowMs);

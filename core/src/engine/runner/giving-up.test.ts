@@ -96,3 +96,20 @@ it("restarts nothing and gives nothing up for a shortage", () => {
   group.pass(60_000);
   expect([group.runner.stuck(), group.runner.wantsFence()]).toEqual([false, false]);
 });
+
+it("puts all addresses of a group in maintenance back, however often a partition has asked for their removal", () => {
+  const resources = ["first", "second"].map((name) => ({ name, agent: "any", isAddress: true }));
+  const group = new PlacedGroup(resources, {
+    group: { key: "web", home: "alpha", resources, isStateless: true },
+  });
+  const running = () => resources.filter(({ name }) => group.service(name).runs).length;
+  group.runner.want("run", 0);
+  group.settle();
+  group.runner.setMaintenance(true, 0);
+  for (let steps = 0; steps < 3; steps += 1) group.runner.want("stop", 0, true);
+  group.settle();
+  expect([group.runner.state(), running()]).toEqual(["stopped", 0]);
+  group.runner.want("run", 0);
+  group.pass(5000);
+  expect(running()).toBe(2);
+});

@@ -134,8 +134,9 @@ export class UrgentStop {
 
   turn(isOn: boolean, nowMs: number): void {
     this.removesAtMs = isOn ? nowMs + LIMITS.urgentStopMs : Infinity;
+    if (isOn) return;
     this.removals.clear();
-    if (!isOn) this.killsAtMs = undefined;
+    this.killsAtMs = undefined;
   }
 
   limitTo(atMs: number): void {

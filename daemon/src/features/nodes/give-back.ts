@@ -13,7 +13,7 @@ import { Feature } from "../../node/feature.js";
 import { NewcomerFile } from "../../node/reconfigure/newcomer-file.js";
 import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { managedIn } from "../../node/plugins/lone-setup.js";
+import { managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
 import { loadFoundFiles } from "../sync/index.js";
 import { datedName, type NewNode } from "./new-node.js";
 import { filesOf } from "./offer.js";
@@ -43,13 +43,9 @@ export async function giveBack(
   const isLast = model?.nodes.length === 1;
   for (const feature of machine.installation.offered(Feature)) await feature.giveBack?.(machine, options);
   await node.disableOwnUnits();
-  const units = await enableUnits(
-    machine.files,
-    node,
-    stateDir,
-    isLast || (model !== undefined && !hasDisk(model)),
-  );
   const services = model === undefined ? [] : [...(await managedIn(machine, model))];
+  const mayRunTwice = model !== undefined && !hasDisk(model) && !hasExclusiveUnit(model, services);
+  const units = await enableUnits(machine.files, node, stateDir, isLast || mayRunTwice);
   const { restoreFoundFiles, saveLastCopies } = await loadFoundFiles();
   const keepsFiles = keepFiles || isLast || areUnreachable;
   const saved = join(stateDir, datedName("saved", machine));
@@ -87,7 +83,16 @@ function hasDisk({ groups, resources }: ClusterModel): boolean {
   );
 }
 
-/** Returns the units that are enabled again. `isSafe`: none of them can use a disk that the cluster still uses. */
+function hasExclusiveUnit({ groups }: ClusterModel, services: readonly ManagedResource[]): boolean {
+  const members = groups.flatMap(({ resources }) => resources);
+  return services.some(({ spec, agent }) => {
+    const member = members.find(({ name }) => writtenName(name) === writtenName(spec.name));
+    const mayRunTwice = (member?.canHandOver ?? agent.supports.handover) === true;
+    return agent.unit !== undefined && !mayRunTwice && (spec.clone ?? spec.promotable) === undefined;
+  });
+}
+
+/** Returns the units that are enabled again. `isSafe`: they may run beside those of the cluster. */
 async function enableUnits(
   files: Files,
   node: NewNode,
@@ -98,7 +103,7 @@ async function enableUnits(
   for (const unit of await takenUnits(files, stateDir)) {
     const problem = isSafe
       ? await node.systemctl("enable", [unit]).then(() => undefined, errorText)
-      : "it may use a disk of the cluster; if it does not, run `systemctl enable --now` for it";
+      : "the cluster has a disk or a unit that only one node may use; if this unit may run twice, run `systemctl enable --now` for it";
     if (problem === undefined) enabled.push(unit);
     else node.say(`${unit} stays disabled: ${problem}`);
   }
