@@ -454,7 +454,7 @@ export class AddressKeeper implements Startable {
         try {
           if (kept?.givenUp !== undefined || !this.#silence.isOwnerForPeers()) return;
           const before = one.spec;
-          one.spec = { ...withPrefixLength(before, prefixLength), interface: name };
+          one.spec = onInterface(withPrefixLength(before, prefixLength), name);
           await network.addresses.remove(before);
           this.#silence.guard?.letGo(address);
           this.#silence.guard?.hold({ ...one.spec, hasRules: kept?.hasRules ?? true, silent: !kept });
@@ -521,6 +521,12 @@ export class AddressKeeper implements Startable {
   #hasLapsed(kept: Kept): boolean {
     return this.#init.clock.nowMs() >= endOf(kept) - ADDRESS_LIMITS.earlyExpiryMs;
   }
+}
+
+/** A label must begin with the name of its interface. */
+function onInterface(spec: AddressSpec, name: string): AddressSpec {
+  const { label: _label, ...others } = spec;
+  return name === spec.interface ? spec : { ...others, interface: name };
 }
 
 /** A broadcast address that the operator has written stays. */

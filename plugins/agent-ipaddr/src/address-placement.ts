@@ -145,7 +145,7 @@ export function placeAddress(
       address: wanted.address,
       prefixLength,
       interface: name,
-      ...(wanted.label !== undefined && { label: wanted.label }),
+      ...(wanted.label?.startsWith(name) === true && { label: wanted.label }),
       ...(broadcast !== undefined && { broadcast }),
       ...(wanted.family === 6 && isRouted() && { addsNoRoute: true }),
     },
