@@ -168,6 +168,7 @@ describe.skipIf(WITHOUT_MOSQUITTO !== undefined)("a broker that", () => {
     const mosquitto = await broker({ lines: ["allow_anonymous true", "max_qos 0"] });
     const { alpha, beta } = await pair(mosquitto.port);
     await delivered(alpha, beta, "word");
+    expect(reasonsIn(alpha)).toEqual([]);
   });
 
   it("asks for a longer keepalive, and falls silent, is given up as early as any other", async () => {
@@ -179,7 +180,7 @@ describe.skipIf(WITHOUT_MOSQUITTO !== undefined)("a broker that", () => {
       }),
     );
     const alpha = await started(nodeAt({ url: `mqtt://127.0.0.1:${port}`, keepaliveSeconds: 1 }, "alpha"));
-    await until("the reason", () => JSON.stringify(alpha.log.entries).includes("stopped answering"));
+    await expect.poll(() => JSON.stringify(alpha.log.entries)).toContain("stopped answering");
   });
 
   it("accepts the connection and never answers is reported", async () => {
