@@ -3,6 +3,7 @@ export {
   asciiJson,
   everyNodeBut,
   firstOnes,
+  JOB_LOCK,
   unsupportedRelease,
   contradictionsIn,
   type Contradiction,

@@ -11,7 +11,7 @@ import { explain } from "./features/explain/index.js";
 import { fence } from "./features/fence/index.js";
 import { history } from "./features/history/index.js";
 import { init } from "./features/init/index.js";
-import { edits, jobs } from "./features/jobs/index.js";
+import { jobs } from "./features/jobs/index.js";
 import { keys } from "./features/keys/index.js";
 import { nodes } from "./features/nodes/index.js";
 import { operate } from "./features/operate/index.js";
@@ -34,4 +34,4 @@ import type { Feature } from "./node/feature.js";
 // prettier-ignore
 export const FEATURES: readonly Feature[] = [
   init, convert, check, config, simulate, status, doctor, explain, history, report, resources, apply, operate, replicas, record, nodes, sync,
-  jobs, fence, keys, web, witness, arbiter, agents, plugin, wire, completion, readiness, reachability, units, edits];
+  jobs, fence, keys, web, witness, arbiter, agents, plugin, wire, completion, readiness, reachability, units];

@@ -3,7 +3,7 @@ import { errorText } from "@systole/core/errors";
 import { Logger, ResourceAgent, type Startable, Store } from "@systole/core/ports";
 import { LocalNode, Peers, PeerService, Task } from "@systole/sdk/daemon";
 import * as v from "valibot";
-import { hasOpenJob } from "../features/jobs/index.js";
+import { isBusy } from "../features/jobs/index.js";
 import { secretNames } from "../kit/secret-names.js";
 import { storeIn } from "../kit/stored.js";
 import { timeLimit, unlessAborted } from "../kit/time.js";
@@ -62,7 +62,7 @@ function lookupIn(
   const node: LocalNode = {
     status: () => secretNames(machine).masked(statusDocument(handle.status())),
     traitsOf: (name) => declarationOf({ name }),
-    hasOpenJob: () => hasOpenJob(machine.files, directories.state),
+    hasOpenJob: () => isBusy({ machine, handle, directories }),
     recentEvents: () => events.after(0).entries,
     onEvent: (listener) => events.listen(listener),
     agent: (name) => handle.agent?.(name),

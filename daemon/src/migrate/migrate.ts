@@ -19,7 +19,10 @@ const FORMAT = 1;
 export async function migrateState(
   files: Files,
   directory: string,
-  expectUnused?: () => Promise<unknown>,
+  {
+    haDirectory,
+    expectUnused,
+  }: { readonly haDirectory?: string; readonly expectUnused?: () => Promise<unknown> } = {},
 ): Promise<void> {
   const path = join(directory, STAMP);
   // The steps can be repeated, so a stamp that cannot be read counts as none.
@@ -34,7 +37,7 @@ export async function migrateState(
   if (await files.exists(directory)) {
     await expectUnused?.();
     try {
-      for (const step of STEPS) await step(files, directory);
+      for (const step of STEPS) await step(files, directory, haDirectory);
     } catch (cause) {
       throw new SystoleError(
         "STORE_FAILED",

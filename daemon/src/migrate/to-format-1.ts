@@ -1,5 +1,6 @@
 // Converts what releases 0.1 to 1.2 have stored. 1.2 read older forms without rewriting them, so its directories may have any of them. A file that
 // is damaged stays as it is, for its reader to report.
+import { hash } from "node:crypto";
 import { join } from "node:path";
 import { errnoOf } from "@systole/core/errors";
 import type { Files } from "@systole/core/files";
@@ -9,9 +10,15 @@ import { storeIn } from "../kit/stored.js";
 import { journalDirectory, journalFiles } from "../node/journal/read-journal.js";
 import { JournalConverter } from "./journal-entries.js";
 
-type Step = (files: Files, directory: string) => Promise<void>;
+type Step = (files: Files, directory: string, haDirectory: string | undefined) => Promise<void>;
 
-export const STEPS: readonly Step[] = [convertRecord, convertSyncVersions, convertHistory, convertJournal];
+export const STEPS: readonly Step[] = [
+  convertRecord,
+  convertSyncVersions,
+  convertHistory,
+  convertJournal,
+  convertConfiguration,
+];
 
 const PolicyBeforeConsensus = v.looseObject({
   record: v.looseObject({
@@ -80,6 +87,33 @@ async function convertJournal(files: Files, directory: string): Promise<void> {
   const converter = new JournalConverter();
   for (const path of journalFiles(journalDirectory(directory)).toReversed())
     if (!converter.isDone) await convertText(files, path, (text) => converter.convert(text));
+}
+
+const Lineage = v.looseObject({ running: v.string() });
+const COPIES = ["matched-configuration", "tried-settings", "made-edit", "applied-files", "configurations"];
+
+/**
+ * 1.2 kept the configuration in seven places. The text by which its last daemon ran becomes a partial revision in systole.yaml.agreed. When all nodes
+ * are upgraded, the coordinator writes their differences under `overrides`.
+ */
+async function convertConfiguration(
+  files: Files,
+  directory: string,
+  haDirectory: string | undefined,
+): Promise<void> {
+  if (haDirectory === undefined) return;
+  const lineage = parsedJson((await files.text(join(directory, "configurations")).catch(ifMissing)) ?? "");
+  const mark = "\n#systole-revision ";
+  if (v.is(Lineage, lineage))
+    await convertText(files, join(haDirectory, "systole.yaml.agreed"), (agreed) => {
+      const current = { id: hash("sha256", agreed), text: "", files: {}, isPartial: true };
+      return agreed.includes(mark)
+        ? agreed
+        : `${lineage.running}${mark}${JSON.stringify({ current, keys: [] })}\n`;
+    });
+  if (await files.exists(join(haDirectory, "quorum.agreed")))
+    await files.remove(join(haDirectory, "quorum.agreed"));
+  for (const name of COPIES) await files.remove(join(directory, name));
 }
 
 /** `convert` returns undefined for a value that stays. */

@@ -11,7 +11,7 @@ import type { LoadedConfig } from "./config/read-config.js";
 import type { Receiver } from "./journal/outbox.js";
 import type { Procedure } from "./peers/every-node.js";
 import type { NodeDirectories } from "./peers/node-subprocess.js";
-import type { DaemonHook, OperationWrapper, Preparation, Services } from "./peers/service.js";
+import type { DaemonHook, OperationWrapper, Services } from "./peers/service.js";
 import type { StatusDocument } from "./status/status-schema.js";
 
 export interface Feature {
@@ -28,8 +28,6 @@ export interface Feature {
   readonly wraps?: OperationWrapper;
   /** Starts the feature's work in the background of the daemon. */
   readonly task?: DaemonHook;
-  /** Gets what this machine needs for a configuration that the cluster has agreed on, before the node checks it. */
-  readonly prepare?: Preparation;
   /** Removes what the feature has set up on a machine that leaves the cluster. Its daemon has stopped. */
   readonly giveBack?: (machine: Machine, directories: NodeDirectories) => Promise<void>;
   /** The receivers of the journal's events. */

@@ -1,4 +1,5 @@
 // The parts of a daemon, each with the parts that it needs. The container creates them; run.ts starts and stops them.
+import { resolve } from "node:path";
 import { errorText } from "@systole/core/errors";
 import { loggerOf } from "@systole/core/ports";
 import type { ClusterModel } from "@systole/core";
@@ -24,6 +25,7 @@ import { runningBy, type ExamineRequest } from "./reconfigure/configuration-chan
 import { Examinations } from "./reconfigure/examine-subprocess.js";
 import { Reloads } from "./reconfigure/reload.js";
 import { RunningConfiguration } from "./reconfigure/running-configuration.js";
+import { type Directories, SecretFiles } from "./reconfigure/secret-files.js";
 import type { StartingConfiguration } from "./reconfigure/starting-configuration.js";
 
 export interface RunOptions {
@@ -37,8 +39,8 @@ export interface RunOptions {
   readonly clientApi?: boolean;
 }
 
-/** The configuration with which a daemon starts. */
-export type Started = GoodConfig & Omit<StartingConfiguration, "loaded">;
+/** The configuration with which a daemon starts. `model` has the links to the secret files, and `written` the operator's paths. */
+export type Started = GoodConfig & Omit<StartingConfiguration, "loaded"> & { readonly written: ClusterModel };
 
 /** The daemon's machine, and what a program that embeds it may replace. */
 export interface Surroundings {
@@ -153,10 +155,9 @@ export const ReloadsPart = definePart(
   ({ machine, host, facts }, options, loaded, journal, outbox, log, current, examinations) => {
     const configuration = new RunningConfiguration(machine, {
       options: loadOptions(options),
-      running: { ...runningBy(loaded), agreed: loaded.agreed },
-      lineage: loaded.lineage,
-      ignoresFile: loaded.ignoresFile,
-      stateDirectory: options.stateDir,
+      running: { ...runningBy(loaded), model: loaded.written, start: loaded.start },
+      revision: loaded.revision,
+      secrets: loaded.start && new SecretFiles(machine.files, directoriesOf(options)),
       examine: async (request) =>
         facts === undefined
           ? examinations.examine(request)
@@ -191,4 +192,8 @@ export function loadOptions({ haDir, node, insecure }: RunOptions): ExamineReque
     ...(node !== undefined && { node }),
     ...(insecure === true && { insecure: true }),
   };
+}
+
+export function directoriesOf({ haDir, stateDir, runDir }: RunOptions): Directories {
+  return { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
 }

@@ -1,20 +1,18 @@
 // `systole run`: runs the daemon in the foreground, from reading the configuration to the last line of the log.
 import { dirname, join, resolve } from "node:path";
 import type { ClusterModel } from "@systole/core";
-import type { Files } from "@systole/core/files";
 import { Parts } from "@systole/core/parts";
 import { logEvent, newEvent } from "@systole/core/events";
 import type { Logger } from "@systole/core/ports";
 import { EXIT_CODES } from "../kit/exit-codes.js";
 import type { Machine } from "../kit/machine.js";
-import { orUndefined } from "../kit/or-undefined.js";
 import type { Terminal } from "../kit/terminal.js";
 import { currentBuild } from "../kit/version.js";
 import { migrateState } from "../migrate/migrate.js";
 import { composeCluster } from "./compose.js";
 import { CLIENT_API } from "./config/model-plugins.js";
 import { refuseConfiguration } from "./config/problem-text.js";
-import { isGood, readConfig, type GoodConfig, type LoadedConfig } from "./config/read-config.js";
+import { isGood, type GoodConfig, type LoadedConfig } from "./config/read-config.js";
 import type { Answer, ClusterHandle, DaemonRequests, Restart } from "./control/cluster-handle.js";
 import { ControlSockets } from "./control/control-server.js";
 import { controlSocketPath } from "./control/run-directory.js";
@@ -42,12 +40,13 @@ import {
   GuardPart,
   loadOptions,
   FeaturesPart,
+  directoriesOf,
 } from "./parts.js";
 import { newAlert } from "./problems/problems.js";
 import { DaemonServices } from "./peers/daemon-services.js";
-import { quorumPath } from "./reconfigure/lineage.js";
 import { Reloads } from "./reconfigure/reload.js";
-import { startingConfiguration, type StartingConfiguration } from "./reconfigure/starting-configuration.js";
+import { SecretFiles } from "./reconfigure/secret-files.js";
+import { startingConfiguration } from "./reconfigure/starting-configuration.js";
 
 function logWarnings({ problems }: LoadedConfig, log: Logger): void {
   for (const { code, file, line, message } of problems)
@@ -102,8 +101,7 @@ async function serve(parts: Parts): Promise<number> {
   ];
   const [stopping, stopSignals] = [new AbortController(), new StopSignals(machine.clock)];
   let handle: ClusterHandle | undefined;
-  const succession = (running: ClusterHandle, how?: Restart) =>
-    successionOf(machine.files, running, reloads, journal, how);
+  const succession = (running: ClusterHandle, how?: Restart) => successionOf(running, reloads, journal, how);
   const leave = () => handle && stopCluster(machine, handle, systemd && succession(handle), log);
   const stop = () => {
     stopSignals.received();
@@ -218,20 +216,19 @@ function attach(
   restart: DaemonRequests["restart"],
 ): DaemonServices {
   const { machine } = parts.get(Surroundings);
-  const { haDir, stateDir, runDir } = parts.get(Options);
+  const directories = directoriesOf(parts.get(Options));
   const [outbox, reloads, log] = [parts.get(OutboxPart), parts.get(ReloadsPart), parts.get(EventsPart)];
   handle.problemSources.add(() =>
     outbox
       .refusing()
       .map(({ name, reason }) => newAlert("alerts-not-delivered", [name], { receiver: name, reason })),
   );
-  const directories = { ha: resolve(haDir), state: resolve(stateDir), run: resolve(runDir) };
   const model = () => reloads.configuration.model;
 
   const { reload, ...others } = reloads.requests(
     handle,
-    new NewcomerFile(machine.files, stateDir),
-    stateDir,
+    new NewcomerFile(machine.files, directories.state),
+    directories.state,
     (): DaemonServices => services,
   );
   const requests: DaemonRequests = {
@@ -277,21 +274,9 @@ async function stopCluster(
 }
 
 /** What this daemon needs to hand over to its successor. */
-function successionOf(
-  files: Files,
-  handle: ClusterHandle,
-  reloads: Reloads,
-  journal: Journal,
-  how: Restart = {},
-) {
+function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal, how: Restart = {}) {
   return {
-    depart: async () => {
-      const answer = await reloads.depart(handle, how);
-      // Replacing the daemon is how an operator applies other quorum settings.
-      if (answer.ok)
-        orUndefined(() => files.blocking.remove(quorumPath(dirname(reloads.configuration.path))));
-      return answer;
-    },
+    depart: () => reloads.depart(handle, how),
     writeFinalEntry: () => journal.writeFinalEntry(newEvent("daemon.replaced", {})),
   };
 }
@@ -304,22 +289,19 @@ export async function runDaemon(
 ): Promise<number> {
   const { machine, host, facts } = around;
   const load = { ...loadOptions(options), facts };
-  await migrateState(machine.files, options.stateDir, () =>
-    refuseWhenRunning(machine, controlSocketPath(options.runDir)),
-  );
-  // The state of a deleted node is void, and it serves nothing before its peers accept it.
-  const { loaded, ...shared }: StartingConfiguration = new NewcomerFile(
-    machine.files,
-    options.stateDir,
-  ).exists()
-    ? { loaded: await readConfig(machine, load) }
-    : await startingConfiguration(machine, load, options.stateDir);
+  const [directories, environment] = [directoriesOf(options), { ...machine.process.env }];
+  const expectUnused = (): Promise<unknown> => refuseWhenRunning(machine, controlSocketPath(options.runDir));
+  await migrateState(machine.files, options.stateDir, { haDirectory: directories.ha, expectUnused });
+  const { loaded, ...shared } = await startingConfiguration(machine, load, directories, expectUnused);
   if (!isGood(loaded))
     return refuseConfiguration(loaded, terminal.err, "the daemon was not started, because ");
+  const model = shared.start
+    ? new SecretFiles(machine.files, directories).linked(loaded.model)
+    : loaded.model;
   const parts = new Parts()
     .with(Surroundings, around)
     .with(Options, options)
-    .with(Started, { ...loaded, ...shared });
+    .with(Started, { ...loaded, ...shared, model, written: loaded.model });
   const [opened, guard] = [parts.get(LogPart), parts.get(GuardPart)];
   const leftOpen = host.countOpen();
   const endCatching = host.onCrash((error) => {
@@ -342,6 +324,9 @@ export async function runDaemon(
     return exitCode;
   } catch (error) {
     opened.log.error("daemon.failed", { error });
+    // The next daemon finds the mark of the candidate, and starts with the current revision.
+    if (shared.probation?.isStarted === true && shared.probation.failure === undefined)
+      host.execute(environment);
     throw error;
   } finally {
     endCatching();

@@ -122,7 +122,6 @@ export function runningIn(
   return new RunningConfiguration(machine, {
     options,
     running: runningBy(loaded),
-    stateDirectory: haDirectory,
     examine: (request) => by(request, facts),
     log,
     holds: () => undefined,

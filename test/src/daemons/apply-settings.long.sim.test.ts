@@ -2,12 +2,11 @@
 import { expect, it } from "vitest";
 import { eachInSoak } from "../soak.js";
 import { expectNoLoss } from "./client.js";
-import { joined, STATE } from "./clusters.js";
+import { joined } from "./clusters.js";
 import type { SimulatedMachine as Machine } from "./machine/machine.js";
-import { fileOf, refit, replace, set, start, stop, textOf, when } from "./operator.js";
+import { fileOf, refit, replace, set, start, stop, textOf, when, isTrying } from "./operator.js";
 import { ask, failed, saying } from "./results.js";
 
-const JOB = `${STATE}/job`;
 const HOOK = "/etc/ha.d/hook.url";
 const deadtime = (value: string) => ({ timings: { deadtime: value } });
 const deadtimes = (nodes: readonly Machine[]) => nodes.map((one) => fileOf(one).timings?.deadtime).join();
@@ -19,7 +18,7 @@ async function three() {
   );
   expectNoLoss(site.cluster);
   const atRest = async () => {
-    await site.cluster.until(() => !site.all.some((one) => one.files.exists(JOB)));
+    await site.cluster.until(() => !site.all.some(isTrying));
     for (const one of site.all) {
       await site.cluster.until(async () => expect((await one.status()).alerts).toEqual([]));
       await one.must("plan");
@@ -28,28 +27,29 @@ async function three() {
   return { ...site, atRest };
 }
 
-it("gives every node another deadtime, leaves alone what a file has of its own, and names a node that differs", async () => {
+it("gives every node another deadtime, and lets no edit take effect before it is applied", async () => {
   const { cluster, alpha, bravo, charlie, all, atRest } = await three();
-  await set(charlie, { logging: { level: 0 } }).must("restart-daemon");
+  const replaced = () => cluster.events("daemon.continues").map(({ machine }) => machine);
   expect(await set(bravo, deadtime("8s")).systole("plan")).toMatchObject({
     code: 2,
     out: saying("timings.deadtime"),
   });
-  await bravo.must("apply");
-  expect(deadtimes(all)).toBe("8s,8s,8s");
-  expect(all.map((one) => fileOf(one).logging)).toEqual([undefined, undefined, { level: 0 }]);
+  expect(await bravo.must("apply --yes")).toContain("every node uses the new timings.deadtime");
+  expect([deadtimes(all), replaced()]).toEqual(["8s,8s,8s", ["charlie", "bravo", "alpha"]]);
   await atRest();
-  expect(await charlie.must("add --address 192.0.2.21")).toContain("alpha runs with other logging.level");
-  await cluster.pass(30_000);
-  expect(fileOf(alpha).logging).toBeUndefined();
-  await set(charlie, deadtime("30s")).must("restart-daemon");
-  await cluster.until(async () => expect(await alpha.must("status --json")).toContain("settings-differ"));
 
-  await alpha.must("apply --overwrite");
-  expect(deadtimes(all)).toBe("8s,8s,8s");
   await set(charlie, deadtime("9s")).must("restart-daemon");
+  await cluster.until(async () =>
+    expect(await alpha.must("status --json")).toContain("configuration-not-applied"),
+  );
+  expect(await charlie.systole("plan")).toMatchObject({ code: 2, out: saying("from 8s to 9s") });
   await charlie.must("apply");
   expect(deadtimes(all)).toBe("9s,9s,9s");
+  await atRest();
+
+  const before = replaced().length;
+  await set(alpha, { overrides: { bravo: { settings: { logging: { level: 0 } } } } }).must("apply");
+  expect(replaced().slice(before)).toEqual(["bravo"]);
   await atRest();
 });
 
@@ -73,9 +73,9 @@ it("lets a node that was off catch up, with a new secret file, and with its new 
 it("goes on when the node of the command is lost", async () => {
   const { cluster, alpha, bravo, charlie, atRest } = await three();
   void set(bravo, deadtime("7s")).systole("apply");
-  await when(alpha, () => (textOf(alpha) + textOf(charlie)).includes("7s"));
+  await when(alpha, () => cluster.events("daemon.continues").length > 0);
   bravo.cutPower();
-  await cluster.until(() => deadtimes([alpha, charlie]) === "7s,7s" && !alpha.files.exists(JOB), 120_000);
+  await cluster.until(() => deadtimes([alpha, charlie]) === "7s,7s" && !isTrying(alpha), 120_000);
   await start(bravo);
   await atRest();
 });
@@ -140,7 +140,7 @@ it("adds a network, gives one up only if all stay heard, and rolls back", async 
     set(alpha, { media: first.media, groups: { ...first.groups, api: { resources: ["192.0.2.21/24"] } } }),
     "apply",
   );
-  await when(alpha, () => alpha.files.exists(JOB));
+  await when(alpha, () => isTrying(alpha));
   for (const { card } of [bravo, charlie]) card.plug(false);
   expect(await applied).toMatchObject(failed("undone"));
   for (const { card } of all) card.plug(true);

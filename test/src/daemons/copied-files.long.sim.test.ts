@@ -44,10 +44,11 @@ it("changes groups, the key and the nodes of a cluster with a shared key, and lo
   await atRest();
   expect([delta.daemon, read().join().includes("delta")]).toEqual([undefined, false]);
 
-  for (const one of all) {
-    await restart(replace(one, /^(?=media:)/m, "  delta: { address: 192.0.2.4 }\n"));
-    await cluster.until(async () => (await one.status()).stable);
-  }
+  await quietly(
+    replace(alpha, /^(?=media:)/m, "  delta: { address: 192.0.2.4 }\n"),
+    "apply",
+    "new nodes: delta",
+  );
   copy(alpha, delta, YAML);
   await start(delta);
   await atRest(four);

@@ -2,9 +2,9 @@
 import { expect, it } from "vitest";
 import { INIT, joined, KEY, machines, STATE } from "./clusters.js";
 import type { SimulatedMachine as Machine } from "./machine/machine.js";
-import { copy, isolate, join, nodesOn, replace, start, stop, textOf } from "./operator.js";
-import { ask, failed, saying } from "./results.js";
-import { ADDRESS, YAML } from "./simulated-daemons.js";
+import { copy, isolate, join, nodesOn, replace, start, stop, textOf, set } from "./operator.js";
+import { ask, failed, saying, UNCHANGED } from "./results.js";
+import { ADDRESS, YAML, AGREED } from "./simulated-daemons.js";
 
 const withGroup = (text: string, host: number) =>
   text.replace(/^(?=sync:)/m, `  g${host}: { resources: [192.0.2.${host}/24/eth0] }\n`);
@@ -16,48 +16,34 @@ const groupsOn = async (one: Machine) =>
     .join();
 const isRetired = (one: Machine) => one.files.exists(`${STATE}/newcomer`) && one.daemon === undefined;
 
-it("merges what was applied on both sides of a cut, and an edit that is two changes and a restart old", async () => {
-  const { cluster, alpha, bravo, charlie, all, settled, healthy } = await joined(2);
-  const mend = isolate(bravo);
-  for (const one of all) await settled(/^/, [one]);
-  await Promise.all(all.map((one, at) => addGroup(one, 31 + at).must("apply")));
-  mend();
-  for (const one of all) await cluster.until(async () => expect(await groupsOn(one)).toBe("g31,g32,web"));
-  await healthy();
-  expect(JSON.stringify(cluster.events("resource.stopped"))).not.toContain("192.0.2.3");
-
-  await join(charlie, alpha);
-  addGroup(bravo, 33);
-  await cluster.until(async () => expect(await alpha.must("status")).toContain("has edits"));
-  for (const line of [/ +g31:.*\n/, / +g32:.*\n/]) await replace(alpha, line, "").must("apply");
-  await stop(bravo);
-  await start(bravo);
-  await settled(/^/, [...all, charlie]);
-  await bravo.must("apply");
-  expect(await groupsOn(alpha)).toBe("g33,web");
-  await bravo.must(`apply ${YAML}.former`);
-  expect(await groupsOn(alpha)).toBe("web");
-});
-
-it("merges an older copy, and refuses a conflict and an editor's old buffer", async () => {
-  const { alpha, bravo, charlie } = await joined(3);
+it("refuses a file that lacks the change of another operator, also after a restart, and says how to go on", async () => {
+  const { cluster, alpha, bravo, charlie, settled } = await joined(3);
   const before = textOf(alpha);
   alpha.write("/etc/ha.d/copy.yaml", withGroup(before, 35));
-  replace(addGroup(bravo, 34), ".34/", ".44/");
+  addGroup(bravo, 33);
+  await cluster.until(async () => expect(await alpha.must("status")).toContain("has edits"));
   await addGroup(alpha, 34).must("apply");
-  await alpha.must("apply /etc/ha.d/copy.yaml");
-  expect(await bravo.systole("apply")).toMatchObject({
-    code: 1,
-    out: saying(/cluster has .*\.34.*file has .*\.44/),
-  });
+  await stop(bravo);
+  await start(bravo);
+  await settled();
   charlie.write(YAML, withGroup(before, 36));
-  expect(await charlie.systole("apply")).toMatchObject({ code: 1, out: saying("older copy") });
-  await bravo.must("apply --overwrite");
-  expect(await groupsOn(alpha)).toBe("g34,g35,web");
+  const stale = { code: 1, out: saying(/root on alpha has changed groups.g34 .*\.34.*--overwrite/s) };
+  for (const [one, file] of [
+    [alpha, " /etc/ha.d/copy.yaml"],
+    [bravo, ""],
+    [charlie, ""],
+  ] as const)
+    expect(await one.systole(`apply${file}`)).toMatchObject(stale);
+  await addGroup(bravo, 34).must("apply");
+  expect(await groupsOn(alpha)).toBe("g33,g34,web");
+  await charlie.must("apply --overwrite");
+  expect(await groupsOn(alpha)).toBe("g36,web");
+  await charlie.must(`apply ${YAML}.former`);
+  expect(await groupsOn(alpha)).toBe("g33,g34,web");
 });
 
-it("gives a node with edited nodes and quorum, and no state, no majority, but takes a quorum that every file has", async () => {
-  const { cluster, alpha, charlie, all, read, settled } = await joined(3);
+it("gives a node with edited nodes and quorum, and no state, no majority, and loads a file while all daemons are stopped", async () => {
+  const { cluster, alpha, charlie, all, read, settled, healthy } = await joined(3);
   await stop(charlie);
   replace(charlie, /^( +alpha:| +bravo:|quorum:).*\n/gm, "").files.remove(STATE, "tree");
   const mend = isolate(charlie);
@@ -67,13 +53,30 @@ it("gives a node with edited nodes and quorum, and no state, no majority, but ta
   expect([await nodesOn(charlie), charlie.card.has(ADDRESS)]).toEqual(["alpha,bravo,charlie", false]);
   copy(alpha, charlie, YAML);
   mend();
-  for (const one of all) {
-    await settled();
-    await stop(one);
-    await start(replace(one, "tieBreaker: lowest", "tieBreaker: [alpha]"));
-  }
-  await cluster.until(() => read("/etc/ha.d/quorum.agreed").every((text) => text?.includes("alpha")));
   await settled();
+  for (const one of all) await stop(one);
+  for (const one of all)
+    await replace(one, "tieBreaker: lowest", "tieBreaker: [alpha]").must("apply --local");
+  await start(...all);
+  await healthy();
+  expect(await charlie.must("config history")).toContain("quorum-majority reconfigured");
+  await cluster.until(() =>
+    read(AGREED).every((text) => text?.includes("[alpha]") && !text.includes("isLocal")),
+  );
+});
+
+it("loads a file on a node that is cut off, and gives it to the others afterwards", async () => {
+  const { cluster, alpha, charlie, healthy, allHave } = await joined(3);
+  const text = textOf(set(charlie, { timings: { deadtime: "8s" } }));
+  expect(await ask(charlie, "apply --local")).toMatchObject(failed("hears all its peers"));
+  const mend = isolate(charlie);
+  await cluster.pass(20_000);
+  await charlie.must("apply --local");
+  await cluster.pass(10_000);
+  mend();
+  await allHave(text);
+  await healthy();
+  expect(await ask(alpha, "apply")).toMatchObject(UNCHANGED);
 });
 
 it("deletes a node while another is away, and both learn of it when they start", async () => {

@@ -4,7 +4,7 @@ import { eachInSoak } from "../soak.js";
 import { expectNoLoss } from "./client.js";
 import { joined, STATE } from "./clusters.js";
 import { installScript } from "./machine/scripts.js";
-import { copy, fileOf, isolate, replace, set, start, stop, textOf, when } from "./operator.js";
+import { copy, fileOf, isolate, replace, set, start, stop, textOf, when, isTrying } from "./operator.js";
 import { ask, DONE, failed, UNCHANGED } from "./results.js";
 import { YAML } from "./simulated-daemons.js";
 
@@ -39,10 +39,10 @@ it("completes a change of settings and groups whose node is lost", async () => {
   const { cluster, alpha, bravo, charlie, all, healthy } = await joined(3);
   const wanted = fileOf(withGroup(set(bravo, SLOWER)));
   void bravo.systole("apply");
-  await when(alpha, () => textOf(charlie).includes("8s"));
+  await when(alpha, () => isTrying(charlie));
   expect(await ask(alpha, "config rollback")).toMatchObject({ ok: false });
   bravo.cutPower();
-  await cluster.until(() => cluster.lan.holders(SECOND).length === 1, 120_000);
+  await cluster.until(() => textOf(alpha).includes(SECOND), 120_000);
   await start(bravo);
   await healthy();
   expect(all.map(fileOf)).toEqual([wanted, wanted, wanted]);
@@ -55,7 +55,7 @@ it("undoes the settings with the groups, also on a node that is lost with them, 
   const [first, entries] = [fileOf(alpha), await historyOf(alpha)];
   const mistaken = textOf(set(replace(bravo, /(?<=resources: \[.*nginx)/, ", mistaken"), SLOWER));
   const applied = ask(bravo, "apply");
-  await when(alpha, () => textOf(alpha).includes("mistaken"));
+  await when(alpha, () => isTrying(charlie));
   charlie.cutPower();
   expect([await applied, bravo.read(`${YAML}.former`)]).toMatchObject([{ ok: false }, mistaken]);
   await start(charlie);
@@ -123,12 +123,14 @@ eachInSoak([2, 3])(
   },
 );
 
-it("replaces no secret file before the commit, and restores one whose change is undone", async () => {
+it("lets no secret file take effect before it is applied, and restores one whose change is undone", async () => {
   const { alpha, bravo, allHave } = await joined(2);
   const file = "/etc/ha.d/hook.url";
   alpha.write(file, "http://192.0.2.99/old", 0o600);
   await set(alpha, { alerts: [{ webhook: { file }, on: ["drill.failed"] }] }).must("apply");
   alpha.write(file, "http://192.0.2.99/new", 0o600);
+  await alpha.must("restart-daemon");
+  expect(alpha.read(`/run/systole/applied${file}`)).toBe("http://192.0.2.99/old");
   installScript(alpha, "exporter");
   expect([await ask(withGroup(alpha, "exporter"), "apply"), bravo.read(file)]).toMatchObject([
     failed("bravo"),
@@ -137,6 +139,7 @@ it("replaces no secret file before the commit, and restores one whose change is 
   expect(await alpha.systole("plan")).toMatchObject({ code: 2, out: expect.stringContaining("hook.url") });
   installScript(bravo, "exporter");
   expect([await ask(alpha, "apply"), bravo.read(file)]).toMatchObject([DONE, alpha.read(file)]);
+  expect(bravo.read(`/run/systole/applied${file}`)).toBe(alpha.read(file));
   expect(await bravo.must("config diff")).toContain("hook.url");
   const good = alpha.read(file) ?? "";
   alpha.write(file, "http://192.0.2.99/undone", 0o600);
@@ -148,15 +151,28 @@ it("replaces no secret file before the commit, and restores one whose change is 
   expect(alpha.read(`${file}.former`)).toContain("undone");
 });
 
-it("unites the settings and the groups that two sides of a cut have changed", async () => {
+it("keeps the changes of both sides of a cut as a conflict, until an operator chooses", async () => {
   const { cluster, alpha, bravo, all, healthy } = await joined(2);
   const mend = isolate(alpha);
   await cluster.pass(20_000);
   await set(bravo, SLOWER).must("apply");
+  const wanted = fileOf(bravo);
   await withGroup(alpha).must("apply");
   mend();
-  const wanted = { ...fileOf(alpha), ...SLOWER };
+  await cluster.until(async () => expect(await alpha.must("record")).toContain("Conflict in configuration"));
+  await alpha.must("record choose configuration bravo");
   await cluster.until(() => expect(all.map(fileOf)).toEqual([wanted, wanted]));
+  await healthy();
+});
+
+it("refuses a secret file that differs on a node, unless that node has it under `overrides`", async () => {
+  const { alpha, bravo, all, healthy } = await joined(2);
+  const file = "/etc/ha.d/hook.url";
+  for (const one of all) one.write(file, `http://192.0.2.99/${one.name}`, 0o600);
+  set(alpha, { alerts: [{ webhook: { file }, on: ["drill.failed"] }] });
+  expect(await ask(alpha, "apply")).toMatchObject(failed(`bravo: it has another ${file}`));
+  await set(alpha, { overrides: { bravo: { files: [file] } } }).must("apply");
+  expect(bravo.read(`/run/systole/applied${file}`)).toBe("http://192.0.2.99/bravo");
   await healthy();
 });
 

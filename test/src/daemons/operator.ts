@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { expect } from "vitest";
 import { parse, stringify } from "yaml";
 import type { SimulatedMachine as Machine } from "./machine/machine.js";
-import { joinLine, YAML } from "./simulated-daemons.js";
+import { joinLine, YAML, AGREED } from "./simulated-daemons.js";
 
 export async function join(guest: Machine, inviter: Machine, ...options: readonly string[]): Promise<void> {
   await guest.must([joinLine(await inviter.must("invite")), ...options].join(" "));
@@ -78,3 +78,6 @@ export async function exchangeKeys(nodes: readonly Machine[]): Promise<void> {
     expect(await one.must(`keys new --node ${one.name}`)).toContain(`The key of ${one.name} is `);
   for (const from of nodes) for (const to of nodes) copy(from, to, `/etc/ha.d/keys/${from.name}.pub`);
 }
+
+/** Whether the machine has stored a change that is on probation. */
+export const isTrying = (machine: Machine): boolean => textOf(machine, AGREED).includes('"candidate":');

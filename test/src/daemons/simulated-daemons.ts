@@ -6,6 +6,7 @@ import { World } from "./machine/world.js";
 
 export const ADDRESS = "192.0.2.10";
 export const YAML = "/etc/ha.d/systole.yaml";
+export const AGREED = `${YAML}.agreed`;
 const NAMES = ["alpha", "bravo", "charlie", "delta", "echo"];
 const LOOK_EVERY_MS = 250;
 

@@ -10,8 +10,9 @@ import {
   WEB_AT_HOME,
   writtenWith,
 } from "./operating.js";
+import { fileOf, set } from "./operator.js";
 import { ask, saying } from "./results.js";
-import { YAML } from "./simulated-daemons.js";
+import { YAML, AGREED } from "./simulated-daemons.js";
 
 const withGroup = (resource: string) => `groups: { ${WEB_AT_HOME}, other: { resources: [${resource}] } }`;
 
@@ -72,15 +73,32 @@ it("apply replaces the files of peers, unless they have edits, or their node can
   );
   startDaemon(charlie);
   await cluster.until(() => cluster.events("daemon.configuration.unusable").length > 0);
-  expect([bravo.read(YAML), bravo.read(`${YAML}.agreed`), charlie.read(YAML)]).toEqual([
+  expect([bravo.read(YAML), bravo.read(AGREED), charlie.read(YAML)]).toEqual([
     edited,
-    alpha.read(YAML),
+    expect.stringContaining(alpha.files.text(YAML)),
     second,
   ]);
   expect(cluster.events("daemon.configuration.not-applied")).toMatchObject([
     { machine: "bravo", level: "warn" },
   ]);
   expect(await bravo.status()).toHaveProperty("groups.1.resources.0.name", saying("shop"));
+});
+
+it("the first apply writes what differs between the files under `overrides`, and replaces no daemon", async () => {
+  const cluster = await writtenWith(3);
+  const { alpha, bravo, charlie } = cluster;
+  await set(bravo, { logging: { level: 0 } }).must("restart-daemon");
+  const { daemon } = bravo;
+  await charlie.must("stop");
+  await expect(applyKeys(alpha, withGroup("192.0.2.11/24"))).rejects.toThrow(
+    /charlie: .*must ask every node/,
+  );
+  await startDaemon(charlie);
+  await cluster.pass(5000);
+  await alpha.must("apply");
+  for (const one of [alpha, bravo, charlie])
+    expect(fileOf(one).overrides).toEqual({ bravo: { settings: { logging: { level: 0 } } } });
+  expect(bravo.daemon).toBe(daemon);
 });
 
 it("a node is added with its address, and is stopped before it is deleted", async () => {

@@ -7,6 +7,7 @@ import type { PolicyOutput, RecordStamp } from "../../ports/index.js";
 import { Fetches } from "../consensus/fetches.js";
 import { RECORD_LIMITS } from "../limits.js";
 import { ifValid } from "../read-json.js";
+import { JOB_LOCK } from "./change-record.js";
 import { readChange } from "./read-record.js";
 import { type Asked, type Decision, Draft, type Judge } from "./draft.js";
 import {
@@ -223,7 +224,8 @@ export class ByMerging {
   }
 
   private readonly judge: Judge = (change, record) => {
-    if (change.kind === "value")
+    // A job begins only while all nodes answer, so no two sides can take its lock.
+    if (change.kind === "value" && change.key !== JOB_LOCK)
       return { refused: "the cluster has no consensus; `systole record` shows why" };
     return this.init.judge(change, record);
   };

@@ -1,6 +1,7 @@
 // Declares `systole plan`, `apply` and `reload`.
-import { jsonAnswer, runDir, timeout, type Commands } from "../../kit/options.js";
+import { jsonAnswer, runDir, timeout, type Commands, haDir, ownName } from "../../kit/options.js";
 import { operate, type OperateOptions } from "../../node/control/operate.js";
+import type { LocalOptions } from "./apply-local.js";
 import type { PlanOptions } from "./plan-and-apply.js";
 
 const PLAN_HELP = `
@@ -9,7 +10,7 @@ Exit codes: 0 nothing to do · 2 something to do · 6 the file has errors · 1 r
 `;
 
 const OVERWRITE =
-  "where the file conflicts with another change, or with the file of another node, use this version";
+  "use this file although it takes back what others have applied since it was written, and replace secret files that differ on other nodes";
 
 export const commands: Commands = (program, terminal, machine) => {
   program
@@ -31,13 +32,23 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--no-undo", "keep the change even if a group that was served is not served with it")
     .option(
       "--force",
-      "go on although the file has no groups, a changed group is being moved, a node does not answer at its new address, or deadtime is too short for a new daemon to adopt the groups",
+      "go on although the file has no groups, a changed group is being moved, a node does not answer at its new address, the only transport gets other settings, or deadtime is too short for a new daemon to adopt the groups",
     )
+    .option(
+      "--local",
+      "load the file on this node alone, because it cannot reach its peers or the daemons are stopped",
+    )
+    .option("-y, --yes", "do not ask")
+    .addOption(haDir("with --local: directory of the configuration files"))
+    .addOption(ownName())
     .addOption(runDir())
     .addOption(timeout())
     .addOption(jsonAnswer())
-    .action(async (file: string | undefined, options: OperateOptions & PlanOptions) =>
-      (await import("./plan-and-apply.js")).apply(machine, file, options, terminal),
+    .action(
+      async (file: string | undefined, options: LocalOptions & PlanOptions & { readonly local?: boolean }) =>
+        options.local === true
+          ? (await import("./apply-local.js")).applyLocal(machine, file, options, terminal)
+          : (await import("./plan-and-apply.js")).apply(machine, file, options, terminal),
     );
   program
     .command("reload")

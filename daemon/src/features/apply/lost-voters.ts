@@ -1,17 +1,21 @@
 // Warns of a file that takes a witness, etcd or the arbiter out of the cluster.
 import type { ClusterModel } from "@systole/core";
 import type { Machine } from "../../kit/machine.js";
+import type { GivenFile } from "../../node/config/config-file.js";
 import { readConfig } from "../../node/config/read-config.js";
-import { valueAt } from "../../node/reconfigure/merge-configurations.js";
-import type { SettingsPlan } from "../jobs/index.js";
+import { valueAt } from "../../node/config/systole-yaml/reader.js";
+import { ownStatus } from "../../node/control/control-client.js";
+import { InUse } from "../../node/reconfigure/questions.js";
 import { loadQuorumSentence } from "../nodes/index.js";
 
 /** Undefined: the file keeps them all. */
 export async function lostVotersText(
   machine: Machine,
-  { file, running, status, changes }: SettingsPlan,
+  file: GivenFile,
+  running: InUse,
+  runDir: string,
 ): Promise<string | undefined> {
-  if (changes.length === 0) return undefined;
+  const { status } = await ownStatus(machine, runDir);
   const modelOf = async (text: string): Promise<ClusterModel | undefined> =>
     (
       await readConfig(machine, {

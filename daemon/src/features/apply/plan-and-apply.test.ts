@@ -8,7 +8,7 @@ import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { sampleStatus } from "../../testkit/sample-status.js";
 import { makeWholeDirectory, runningIn, type HaDirectory } from "../../testkit/seed-files.js";
 import { stub } from "../../testkit/stub.js";
-import { planText } from "./plan-and-apply.js";
+import { planText } from "./plan-text.js";
 
 const WEB = "10.10.180.220/24/eth0:0";
 const FILE = `nodes: { master: {}, cluster1: {} }
@@ -35,6 +35,7 @@ async function planned(before: string, after: string): Promise<PlanDocument> {
     await running.consider({ path: "/new.yaml", text: after }),
     running.model,
     stub({ status: sampleStatus, preview }),
+    false,
   );
 }
 

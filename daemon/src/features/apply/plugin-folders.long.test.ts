@@ -19,7 +19,7 @@ const packed = (running: string, hasNewCode = false): Promise<string> =>
   withPackedFolders(
     machine,
     FILE,
-    { text: running, haDir: ha.path, recorded: "whole" },
+    { text: running, haDir: ha.path, revision: "1", edited: [], isChanging: false },
     { hasNewCode: () => hasNewCode, warn },
   );
 const codeIn = (folder = join(ha.path, "wall")): string => readFileSync(join(folder, "index.js"), "utf8");

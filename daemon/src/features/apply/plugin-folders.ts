@@ -2,24 +2,26 @@
 // A node without the folder gets a copy, which follows the version in use until somebody edits it. No other folder is ever written.
 import { join, resolve } from "node:path";
 import { advised } from "@systole/core/command-lines";
+import { errorText } from "@systole/core/errors";
 import type { Files } from "@systole/core/files";
 import { glob } from "../../kit/glob.js";
 import type { Machine } from "../../kit/machine.js";
 import { orUndefined } from "../../kit/or-undefined.js";
+import type { DaemonContext, DaemonTask } from "../../node/peers/service.js";
 import { isPath, packedPlace, withParents } from "../../node/plugins/locate-plugin.js";
 import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { entriesIn, inSubprocess, pruneArchives } from "../../node/reconfigure/plugin-copies.js";
-import type { SettingsPlan } from "../jobs/index.js";
+import { InUse } from "../../node/reconfigure/questions.js";
 
 /** Returns `text` with the digests of its folders. A folder that the daemons have loaded as it is stays so until it `hasNewCode`. */
 export async function withPackedFolders(
   machine: Machine,
   text: string,
-  { text: running, agreed = [], haDir }: SettingsPlan["running"],
+  { text: running, haDir }: InUse,
   { hasNewCode, warn }: { hasNewCode(use: string): boolean; warn(sentence: string): void },
 ): Promise<string> {
   const { files } = machine;
-  const [entries, inUse] = [entriesIn(text), [running, ...agreed].flatMap(entriesIn)];
+  const [entries, inUse] = [entriesIn(text), entriesIn(running)];
   await pruneArchives(files, [...entries, ...inUse], haDir);
   let packed = text;
   for (const [index, entry] of entries.entries()) {
@@ -45,6 +47,13 @@ export async function withPackedFolders(
     packed = withSettings(packed, (draft) => draft.setIn(["plugins", index, "digest"], digest));
   }
   return packed;
+}
+
+export function copyFoldersTask({ machine, requests, directories, log }: DaemonContext): DaemonTask {
+  void copyFolders(machine, requests.shared?.text() ?? "", directories.ha).catch((error: unknown) =>
+    log.error("daemon.service.failed", { service: "apply", reason: errorText(error) }),
+  );
+  return { stop: () => undefined };
 }
 
 /** Makes or replaces this node's copies of the folders that `text` names. */

@@ -1,5 +1,6 @@
 // `systole config history` and `config diff`: the log of changes, as all nodes that answer have it.
 import { firstOnes, isSameData } from "@systole/core";
+import * as v from "valibot";
 import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import { groupBy } from "../../kit/group-by.js";
 import type { Machine } from "../../kit/machine.js";
@@ -15,10 +16,10 @@ import {
 } from "../../kit/terminal.js";
 import { checked } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
-import { type LoggedChange, mergedChanges } from "../../node/reconfigure/change-log.js";
+import { mergedChanges, LoggedChange } from "../../node/reconfigure/change-log.js";
 import { maskedChange, linesOf } from "../../node/reconfigure/masked-change.js";
 import { pluginChanges } from "../../node/reconfigure/plugin-changes.js";
-import { loadSettingsService } from "../jobs/index.js";
+import { SERVICE } from "../../node/reconfigure/questions.js";
 
 export interface HistoryOptions {
   readonly runDir: string;
@@ -26,16 +27,15 @@ export interface HistoryOptions {
 }
 
 /** All that one command has changed. */
-export type Change = Omit<LoggedChange, "part" | "step">;
+export type Change = Omit<LoggedChange, "part" | "step" | "isSummary">;
 
 /** The oldest first. Throws if this node has no log. */
 export async function changesOf(machine: Machine, { runDir }: HistoryOptions): Promise<readonly Change[]> {
-  const { Comparison } = await loadSettingsService();
-  const asked = await askNodes(machine, runDir, "settings", { ask: "compare", known: [] });
-  const answers = asked.map((one) => checked(one, Comparison));
+  const asked = await askNodes(machine, runDir, SERVICE, { ask: "history" });
+  const answers = asked.map((one) => checked(one, v.array(LoggedChange)));
   const [own] = answers;
   if (own?.ok !== true) throw refusal(`this node has no history of the configuration: ${own?.reason}`);
-  return byCommand(mergedChanges(answers.flatMap((answer) => (answer.ok ? answer.value.changes : []))));
+  return byCommand(mergedChanges(answers.flatMap((answer) => (answer.ok ? answer.value : []))));
 }
 
 /** Leaves out the values between the steps of a command. */

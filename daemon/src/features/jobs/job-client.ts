@@ -8,17 +8,7 @@ import { clockText, sanitize } from "../../kit/terminal.js";
 import { pause } from "../../kit/time.js";
 import { checked, type NodeAnswer } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
-import {
-  busyText,
-  editsOf,
-  halted,
-  hasEnded,
-  isNewer,
-  JobAnswer,
-  STEP_MS,
-  type Job,
-  type JobRequest,
-} from "./job.js";
+import { busyText, halted, hasEnded, isNewer, JobAnswer, STEP_MS, type Job, type JobRequest } from "./job.js";
 
 const FOLLOW_EVERY_MS = 400;
 const FIRST_STEP = { round: 0, revision: 0, state: "running", step: "check", withinMs: STEP_MS } as const;
@@ -34,7 +24,6 @@ export type JobStart = Pick<Job, "order" | "by" | "node" | "ignore">;
 interface Copies {
   readonly newest: Job | undefined;
   readonly nodes: readonly string[];
-  readonly answering: readonly string[];
   /** One sentence for each node that gave no answer. */
   readonly failures: readonly string[];
   /** Why the lock is not free: a job has not ended, or is about to begin. */
@@ -52,9 +41,9 @@ export function askThrough(machine: Machine, runDir: string): Ask {
 export async function whyLocked(
   machine: Machine,
   runDir: string,
-  { mends = false, nodes }: { mends?: boolean; nodes?: readonly string[] | undefined } = {},
+  { mends = false } = {},
 ): Promise<string | undefined> {
-  const { newest, busy } = await new JobClient(machine, askThrough(machine, runDir)).read(nodes);
+  const { newest, busy } = await new JobClient(machine, askThrough(machine, runDir)).read();
   return mends && newest?.state === "stopped" ? undefined : busy;
 }
 
@@ -73,8 +62,8 @@ export class JobClient {
   }
 
   /** Also gives the newest copy to nodes that have missed it. */
-  async read(nodes?: readonly string[]): Promise<Copies> {
-    const answers = await this.ask({ action: "read" }, nodes);
+  async read(): Promise<Copies> {
+    const answers = await this.ask({ action: "read" });
     const copies = copiesIn(answers);
     const { newest } = copies;
     if (newest !== undefined && answers.some((one) => one.ok && isNewer(newest, one.value.job)))
@@ -91,41 +80,42 @@ export class JobClient {
     return copiesIn(await this.ask({ action: "write", job }, nodes));
   }
 
-  /** Takes the lock on every node and starts the job, or returns why it must wait. Throws when a node refuses the job. */
+  /** Takes the lock and starts the job, or returns why it must wait. Throws when a node refuses the job. */
   async begin(start: JobStart): Promise<Job | string> {
-    const { newest, nodes: all, answering, failures } = await this.read();
+    const { newest, nodes, failures } = await this.read();
     if (newest !== undefined && !hasEnded(newest)) return busyText(newest);
     // The command may have waited for the lock.
     const gone =
-      start.order.kind === "update" ? start.order.nodes.find((node) => !all.includes(node)) : undefined;
+      start.order.kind === "update" ? start.order.nodes.find((node) => !nodes.includes(node)) : undefined;
     if (gone !== undefined)
       throw refusal(`nothing was changed: ${gone} has left the cluster meanwhile; run the command again`);
-    // The nodes that an edit needs have been asked already.
-    const isEdit = editsOf(start) !== undefined;
-    const nodes = isEdit ? answering : all;
-    if (failures.length > 0 && !isEdit) return `every node must answer; ${failures.join("; ")}`;
+    if (failures.length > 0) return `every node must answer; ${failures.join("; ")}`;
     const identity = {
       id: randomUuid(this.machine.system),
       number: (newest?.number ?? 0) + 1,
       beganAtMs: this.clock.wallMs(),
     };
     const job: Job = { ...start, ...identity, ...FIRST_STEP, lines: [] };
+    let hasBegun = false;
     try {
-      // Lock ordering: of two operators, one gets all nodes.
-      for (const node of nodes.toSorted()) {
-        const [answer] = await this.ask({ action: "reserve", job }, [node]);
-        if (answer?.ok !== true) throw refusal(`nothing was changed: ${node}: ${answer?.reason}`);
+      const [locked] = await this.ask({ action: "lock", job }, [start.by]);
+      // A daemon of 1.2 does not know the request, and locks when it is asked to reserve.
+      if (locked?.ok === false && locked.code !== "bad-input") return locked.reason;
+      if (locked?.ok === true && locked.value.busy !== undefined) return locked.value.busy;
+      for (const answer of await this.ask({ action: "reserve", job })) {
+        if (!answer.ok) throw refusal(`nothing was changed: ${answer.node}: ${answer.reason}`);
         if (answer.value.busy !== undefined) return answer.value.busy;
       }
       // The worker begins as soon as its node has the job, and then something has changed.
       let problem = "";
       for (const some of [nodes.filter((node) => node !== job.node), [job.node]])
         if (some.length > 0) problem ||= (await this.write(job, some)).failures.join("; ");
-      if (problem === "") return job;
+      hasBegun = problem === "";
+      if (hasBegun) return job;
       await this.write(halted(job, problem));
       throw refusal(`nothing was changed: ${problem}`);
     } finally {
-      await this.ask({ action: "release", job });
+      if (!hasBegun) await this.ask({ action: "release", job });
     }
   }
 
@@ -172,7 +162,6 @@ function copiesIn(answers: readonly NodeAnswer<JobAnswer>[]): Copies {
   return {
     newest,
     nodes: answers.map(({ node }) => node),
-    answering: answers.flatMap(({ node, ok }) => (ok ? node : [])),
     failures,
     busy:
       newest && !hasEnded(newest)

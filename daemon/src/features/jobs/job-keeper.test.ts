@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { JobClient } from "./job-client.js";
 import { JobKeeper, RESERVATION_MS, type KeeperHost } from "./job-keeper.js";
+import type { Holder } from "./job-lock.js";
 import { changed, halted, JOB_LIMITS, type Job, type UpdateOrder } from "./job.js";
 
 const NODES = ["alpha", "bravo", "charlie"];
@@ -18,8 +19,11 @@ const ORDER: UpdateOrder = {
 function cluster() {
   const world = { clock: new VirtualClock(), dead: "", refusing: "", isWorking: false };
   const nothing = async (): Promise<undefined> => undefined;
+  let holder: Holder | undefined;
+  const lock = { holder: () => holder, set: async (next: Holder | undefined) => void (holder = next) };
   const hostOf = (node: string): KeeperHost => ({
     node,
+    lock,
     store: { read: nothing, write: nothing, remove: nothing },
     authorize: () => (node === world.refusing ? Promise.reject(new Error("no")) : nothing()),
     copies: async () => [],
@@ -63,9 +67,9 @@ describe("the lock of updates and drills", () => {
     expect(await begin("bravo")).toMatchObject({ state: "running" });
   });
 
-  it("forgets the reservation of a command that died", async () => {
+  it("forgets the lock of a command that died", async () => {
     const { world, lockOf, begin } = cluster();
-    await lockOf("bravo").answer({ action: "reserve", job: await cluster().begun() }, "alpha");
+    await lockOf("bravo").answer({ action: "lock", job: await cluster().begun() }, "bravo");
     expect(await begin("charlie")).toContain("is under way");
     world.clock.advance(RESERVATION_MS);
     expect(await begin("charlie")).toMatchObject({ state: "running" });

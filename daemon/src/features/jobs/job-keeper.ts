@@ -1,4 +1,4 @@
-// The daemon's part in a job: it keeps this node's copy, which is its part of the lock, and supervises the worker.
+// The daemon's part in a job: it keeps this node's copy, takes and frees the lock, and supervises the worker.
 //
 // Invariants:
 // - There is one open job at a time, and its order stays as it was when this node accepted it.
@@ -7,6 +7,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { durationText } from "@systole/core/durations";
 import { Mutex, type Clock, type Store } from "@systole/core/ports";
+import type { JobLock } from "./job-lock.js";
 import {
   busyText,
   changed,
@@ -22,7 +23,7 @@ import {
 import type { JobAnswer, JobRequest } from "./job.js";
 import { STORED } from "./stored-names.js";
 
-/** A reservation expires, because the command that made it may have died. */
+/** A lock whose job has not begun expires, because the command that took it may have died. */
 export const RESERVATION_MS = 30_000;
 const POLL_MS = 500;
 /** How often one daemon starts a worker for one step. */
@@ -32,6 +33,7 @@ const MAX_STARTS = 3;
 export interface KeeperHost {
   readonly node: string;
   readonly store: Store;
+  readonly lock: JobLock;
   /** Throws when this node does not accept the job from that node. */
   authorize(job: Job, from: string): Promise<void>;
   /** The copies of the nodes that answer. */
@@ -50,7 +52,9 @@ export interface KeeperHost {
 export class JobKeeper {
   private job: Job | undefined;
   private previous: Job | undefined;
-  private reserved: { readonly job: Job; readonly untilMs: number } | undefined;
+  /** The job that this node has accepted, and not got yet. */
+  private reserved: Job | undefined;
+  private locked: { readonly id: string; readonly untilMs: number } | undefined;
   private readonly requests = new Mutex();
   private step = { sinceMs: 0, starts: 0 };
   private cancelPoll: (() => void) | undefined;
@@ -81,7 +85,9 @@ export class JobKeeper {
 
   /** Answers one request after the other. Throws an error with the reason of a refusal. */
   answer(request: JobRequest, from: string): Promise<JobAnswer> {
-    return this.requests.run(() => this.perform(request, from));
+    const perform = (): Promise<JobAnswer> => this.perform(request, from);
+    // These wait for the record, and must not keep a copy from being written.
+    return request.action === "lock" || request.action === "release" ? perform() : this.requests.run(perform);
   }
 
   private async perform(request: JobRequest, from: string): Promise<JobAnswer> {
@@ -89,12 +95,21 @@ export class JobKeeper {
       case "read":
         return {
           job: this.previous && this.previous.id === request.id ? this.previous : this.job,
-          busy: this.whyReserved(),
+          busy: this.whyBeginning(),
         };
+      case "lock": {
+        const { job } = request;
+        return {
+          busy:
+            this.whyOpen(job) ??
+            this.whyBeginning() ??
+            (await this.host.lock.set({ id: job.id, text: busyText(job) })),
+        };
+      }
       case "reserve":
         return { busy: await this.reserve(request.job, from) };
       case "release":
-        if (this.reserved?.job.id === request.job.id) this.reserved = undefined;
+        if (from === this.host.node) await this.release(request.job);
         return {};
       case "write":
         if (isNewer(request.job, this.job)) await this.write(request.job);
@@ -103,26 +118,37 @@ export class JobKeeper {
   }
 
   private async reserve(job: Job, from: string): Promise<string | undefined> {
-    const { host, clock } = this;
+    const { host } = this;
     await host.authorize(job, from);
-    if (this.job !== undefined && !hasEnded(this.job)) return busyText(this.job);
-    const reserved = this.whyReserved();
-    if (reserved !== undefined) return reserved;
-    if (!isNewer(job, this.job)) return JUST_ENDED;
+    if (this.whyOpen(job) !== undefined) return this.whyOpen(job);
     if (this.job?.state === "abandoned" && (await host.isWorking()))
       return `${this.job.node} still runs a step of an abandoned update; wait until it has ended`;
-    this.reserved = { job, untilMs: clock.nowMs() + RESERVATION_MS };
+    this.reserved = job;
     return undefined;
   }
 
-  private whyReserved(): string | undefined {
-    const { reserved, clock } = this;
-    return reserved && clock.nowMs() < reserved.untilMs ? busyText(reserved.job) : undefined;
+  private async release({ id }: Job): Promise<void> {
+    if (this.host.lock.holder()?.id === id) await this.host.lock.set(undefined);
+  }
+
+  /** Why the latest job keeps this one from beginning. */
+  private whyOpen(job: Job): string | undefined {
+    if (this.job !== undefined && !hasEnded(this.job)) return busyText(this.job);
+    return isNewer(job, this.job) ? undefined : JUST_ENDED;
+  }
+
+  /** A job has the lock, and has not reached this node yet. */
+  private whyBeginning(): string | undefined {
+    const holder = this.host.lock.holder();
+    if (holder === undefined || [this.job?.id, this.previous?.id].includes(holder.id)) return undefined;
+    if (this.locked?.id !== holder.id)
+      this.locked = { id: holder.id, untilMs: this.clock.nowMs() + RESERVATION_MS };
+    return this.clock.nowMs() < this.locked.untilMs ? holder.text : undefined;
   }
 
   private async write(job: Job): Promise<void> {
     const before = this.job;
-    const isAccepted = [before, this.reserved?.job].some(
+    const isAccepted = [before, this.reserved].some(
       (known) =>
         known?.id === job.id && known.number === job.number && isDeepStrictEqual(known.order, job.order),
     );
@@ -131,7 +157,8 @@ export class JobKeeper {
     if (hasEnded(job)) await this.host.store.remove(STORED.openJob);
     if (job.id !== before?.id || job.state !== before.state) await this.host.report(job);
     if (before?.id !== job.id) this.previous = before;
-    if (this.reserved?.job.id === job.id) this.reserved = undefined;
+    if (this.reserved?.id === job.id) this.reserved = undefined;
+    if (hasEnded(job) && job.node === this.host.node) void this.release(job);
     this.adopt(job);
   }
 

@@ -8,10 +8,11 @@ import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
-import { applyingText } from "../../node/reconfigure/joint-check.js";
+import { wantedIn } from "../../node/reconfigure/decide.js";
+import { applyingText, isChanging, recordedIn } from "../../node/reconfigure/revision.js";
 import { keepReport, reportOf } from "./drill-report.js";
 import { DrillInput, DrillScheduler } from "./drill-scheduler.js";
-import { recordMatcher } from "./edits/match-record.js";
+import { lockIn } from "./job-lock.js";
 import { busyText, hasEnded, isForAllNodes, JobAnswer, JobRequest, type Job } from "./job.js";
 import { JobKeeper, type KeeperHost } from "./job-keeper.js";
 import { memberChanges } from "./stored-names.js";
@@ -24,8 +25,9 @@ export const jobService: Service<JobRequest> = {
   async answer(request, context) {
     if (request.action === "reserve" && memberChanges(context.machine).count > 0)
       return { busy: applyingText(context.model().self) };
-    if (request.action === "write" && context.requests.acceptsApply?.() === true)
-      recordMatcher(context).wake();
+    const changing = request.action === "lock" ? recordedIn(context.handle.status())?.state : undefined;
+    if (changing && isChanging(context.handle.status()))
+      return { busy: applyingText(wantedIn(changing).by?.node ?? "a node") };
     return (await taskOf(context)).keeper.answer(request, context.from);
   },
 };
@@ -81,6 +83,7 @@ function hostOf(context: DaemonContext): KeeperHost {
   return {
     node,
     store: storeIn(context.machine.files, directories.state),
+    lock: lockIn(context.handle, context.machine.clock),
     authorize: async (job, from) => authorize(job, from, context),
     async copies() {
       const answers = await Promise.all(model().nodes.map((one) => call(one, "update", { action: "read" })));

@@ -1,6 +1,6 @@
-// A job is an update, a drill, or a change of all nodes. Every node keeps a copy of the latest one, and a job that has not ended is the lock of the cluster.
+// A job is an update, a drill, or a change of all nodes. Every node keeps a copy of the latest one, and job-lock.ts admits one at a time.
 // The work is done by worker processes, which outlive a daemon that they replace. In an update or a drill each node does its own turn, so no coordinator can
-// be rebooted away. In a change of all nodes, which is an edit or a procedure, one worker calls the nodes, and that of another node succeeds it if it is lost.
+// be rebooted away. In a change of all nodes, which is a procedure, one worker calls the nodes, and that of another node succeeds it if it is lost.
 //
 //   state      lock  meaning                           next
 //   running    held  one node performs one step        any other
@@ -19,18 +19,6 @@ const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const Text = v.pipe(v.string(), v.maxLength(JOB_LIMITS.commandLength));
 const Texts = v.pipe(v.array(Text), v.readonly());
 
-const EditOrder = v.looseObject({
-  /** A `NamedEdit`. */
-  edit: v.unknown(),
-  /** The nodes that need it, in their order. `needsAll`: none of them may be left out. */
-  turns: Texts,
-  needsAll: v.boolean(),
-  force: v.boolean(),
-  /** The time that each node may take. */
-  nodeMs: Count,
-});
-export type EditOrder = v.InferOutput<typeof EditOrder>;
-
 /** `name`: of a feature's `Procedure`. */
 const ProcedureOrder = v.looseObject({ name: Text, timeoutMs: Count });
 export type ProcedureOrder = v.InferOutput<typeof ProcedureOrder>;
@@ -44,21 +32,15 @@ const UpdateOrder = v.looseObject({
   reboot: v.picklist(["if-needed", "always", "never"]),
   commandMs: Count,
   rebootMs: Count,
-  edits: v.optional(EditOrder),
   procedure: v.optional(ProcedureOrder),
 });
 export type UpdateOrder = v.InferOutput<typeof UpdateOrder>;
 
 /** A change of all nodes has the form of an update of no node, so it takes the same lock. `command` is only shown. */
-export function orderForAllNodes(
-  command: string,
-  work: Pick<UpdateOrder, "edits" | "procedure">,
-): UpdateOrder {
+export function orderForAllNodes(command: string, procedure: ProcedureOrder): UpdateOrder {
   const nothing = { nodes: [], reboot: "never", commandMs: 0, rebootMs: 0 } as const;
-  return { kind: "update", command: ["systole", ...command.split(" ")], ...nothing, ...work };
+  return { kind: "update", command: ["systole", ...command.split(" ")], ...nothing, procedure };
 }
-
-export const editOrder = (edits: EditOrder): UpdateOrder => orderForAllNodes("apply", { edits });
 
 export function isForAllNodes({ order }: Pick<Job, "order">): boolean {
   return order.kind === "update" && order.nodes.length === 0;
@@ -66,10 +48,6 @@ export function isForAllNodes({ order }: Pick<Job, "order">): boolean {
 
 export function procedureOf({ order }: Pick<Job, "order">): ProcedureOrder | undefined {
   return order.kind === "update" ? order.procedure : undefined;
-}
-
-export function editsOf({ order }: Pick<Job, "order">): EditOrder | undefined {
-  return order.kind === "update" ? order.edits : undefined;
 }
 
 export const Fault = v.picklist(["move", "kill-daemon", "freeze-daemon", "cut-link", "stop-service"]);
@@ -153,7 +131,8 @@ export type JobChange = Partial<
 export const JobRequest = v.variant("action", [
   /** `id`: answer with this job even if the next one has just begun. */
   v.object({ action: v.literal("read"), id: v.optional(Text) }),
-  v.object({ action: v.picklist(["reserve", "release", "write"]), job: Job }),
+  /** `lock` and `release` concern the lock of the cluster. `reserve` asks a node whether it accepts the job. */
+  v.object({ action: v.picklist(["lock", "reserve", "release", "write"]), job: Job }),
 ]);
 export type JobRequest = v.InferOutput<typeof JobRequest>;
 
@@ -204,11 +183,10 @@ export function busyText(job: Job): string {
   return `an update, started on ${by}, ${how} at ${node}; \`systole update --status\` shows it`;
 }
 
-export const SETTINGS_CHANGE = "change of the settings";
 export const JUST_ENDED = "another update or drill has just ended; try again";
 
 export function changeText(job: Job): string {
-  return `${procedureOf(job)?.name ?? SETTINGS_CHANGE}, started on ${job.by}`;
+  return `${procedureOf(job)?.name ?? "change of the settings"}, started on ${job.by}`;
 }
 
 export async function readStored<Value>(

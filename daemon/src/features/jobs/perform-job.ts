@@ -2,7 +2,6 @@
 import { errorText } from "@systole/core/errors";
 import { withoutSecrets } from "@systole/core/ports";
 import { refusal } from "../../kit/exit-codes.js";
-import { editSteps } from "./edits/edit-steps.js";
 import { faultSteps } from "./faults.js";
 import { halted, isForAllNodes } from "./job.js";
 import { JobClient } from "./job-client.js";
@@ -44,5 +43,5 @@ async function stepsOf(worker: Worker): Promise<Steps> {
   if (order.kind === "drill")
     return (order.owner === worker.host.node ? faultSteps : observerSteps)(worker, order);
   if (order.procedure !== undefined) return procedureSteps(worker, order.procedure);
-  return order.edits === undefined ? updateSteps(worker, order) : editSteps(worker, order.edits);
+  return updateSteps(worker, order);
 }

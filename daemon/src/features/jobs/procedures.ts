@@ -30,7 +30,7 @@ export async function runProcedure(
 ): Promise<Answer> {
   const { node } = (await ownStatus(machine, runDir)).status;
   const jobs = new JobClient(machine, askThrough(machine, runDir));
-  const order = orderForAllNodes(command, { procedure: { name, timeoutMs: Math.ceil(timeout * 1000) } });
+  const order = orderForAllNodes(command, { name, timeoutMs: Math.ceil(timeout * 1000) });
   const begun = await jobs.begin({ order, by: node, node, ignore: [] });
   if (typeof begun === "string")
     return { ok: false, reason: `nothing was changed: ${begun}`, changed: false };

@@ -8,10 +8,6 @@ export const STORED = {
   endedJob: "last-job",
   plannedDrill: "planned-drill",
   signOfLife: "drill-sign-of-life",
-  madeEdit: "made-edit",
-  appliedFiles: "applied-files",
-  matched: "matched-configuration",
-  triedSettings: "tried-settings",
 } as const;
 
 /** Whether a job has begun and not ended. */

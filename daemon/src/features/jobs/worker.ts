@@ -9,7 +9,7 @@ import { refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { shortfallOf } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { changed, editsOf, isNewer, procedureOf, STEP_MS, type Job, type JobChange } from "./job.js";
+import { changed, isNewer, procedureOf, STEP_MS, type Job, type JobChange } from "./job.js";
 import { JobClient } from "./job-client.js";
 import { ownersIn, placedIn, SETTLE_MS, type WorkerHost, type Owners } from "./worker-host.js";
 
@@ -54,8 +54,7 @@ export class Worker {
       const isSameRound = newest.id === job.id && newest.round === job.round && newest.state === "running";
       // A newer copy is in order when the next node has begun its turn.
       isSuperseded = isNewer(newest, job) && !(isSameRound && job.node !== this.host.node);
-      // Any step of an edit can be repeated from its beginning, so a node may miss one.
-      return isSuperseded || editsOf(job) !== undefined ? undefined : failures[0];
+      return isSuperseded ? undefined : failures[0];
     }, procedureOf(job)?.timeoutMs);
     if (isSuperseded) throw new Superseded();
   }

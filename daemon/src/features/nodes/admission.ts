@@ -23,10 +23,9 @@ import type { DaemonContext } from "../../node/peers/service.js";
 import { unsupportedPeer } from "../../node/peers/unsupported-peers.js";
 import { answerCopy, outsideEntriesIn } from "../../node/reconfigure/plugin-copies.js";
 import type { SettingChange } from "../../node/reconfigure/change-log.js";
-import { checkOwnFiles, ownFile } from "../../node/reconfigure/check-own-files.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
-import { hasOpenJob, whyLocked, loadRollingEdit } from "../jobs/index.js";
+import { whyBusy } from "../jobs/index.js";
 import { loadTrustedKeys } from "../keys/index.js";
 import { loadAskOwners } from "../reachability/index.js";
 import { loadFirstCopy } from "../sync/index.js";
@@ -112,7 +111,7 @@ export class Admission {
         mode,
       };
       await this.context.machine.files.replace(this.pendingPath, JSON.stringify(pending), { mode: 0o600 });
-      await this.enter(hello, addresses);
+      await this.enter(hello, addresses, changes);
       const { trustedIn } = await loadTrustedKeys();
       const generation = handle.status().nodes.find((node) => node.name === name)?.generation ?? 0;
       channel.send({
@@ -124,7 +123,6 @@ export class Admission {
       const sentences = await this.complete(hello, mode);
       signal.throwIfAborted();
       await this.forgetPending();
-      if (changes.length > 0) await this.keepOverride(changes);
       log.info("join.done", { node: name, from: source });
       const next = hello.invitesNext ? await this.invite(systoleYaml).catch(() => undefined) : undefined;
       channel.send({ say: "joined", sentences, next });
@@ -139,16 +137,6 @@ export class Admission {
       channel.send({ say: "failed", reason, isPending: left !== "" });
       return false;
     }
-  }
-
-  /** No daemon needs to be replaced for it. If it fails, the new node still has the names of its interfaces in its own file. */
-  private async keepOverride(changes: SettingChange[]): Promise<void> {
-    const { machine, directories, log } = this.context;
-    const options = { runDir: directories.run, timeout: STEP_MS / 1000, force: true, author: this.author };
-    const { ok, reason } = await (
-      await loadRollingEdit()
-    ).editAllNodes(machine, { name: "settings", changes, overwrite: true }, options);
-    if (!ok) log.warn("daemon.configuration.kept", { reason });
   }
 
   /** Undoes the join that has not ended, if there is one. */
@@ -199,7 +187,7 @@ export class Admission {
     );
   }
 
-  /** This node's file. Throws if no machine can join with it. */
+  /** The text by which this node runs. Throws if no machine can join with it. */
   async systoleYaml(): Promise<string> {
     const { directories, isSealed, model } = this.context;
     if (this.context.machine.files.blocking.exists(join(directories.ha, "ha.cf")))
@@ -208,21 +196,22 @@ export class Admission {
       );
     if (!isSealed())
       throw new Error("machines join only a cluster with sealed frames; run `systole keys seal` first");
-    await checkOwnFiles(this.context, { mayDiffer: "no" }).catch((error: unknown) => {
-      throw new Error(`${model().self}: ${errorText(error)}`);
-    });
-    return ownFile(this.context.machine.files, this.context).text;
+    const { shared } = this.context.requests;
+    const edited = (await shared?.edited()) ?? [];
+    if (edited.length > 0)
+      throw new Error(
+        `${model().self}: its files have changes that its daemon does not use yet (${edited.join(", ")}); \`systole plan\` shows them there: apply or undo them first`,
+      );
+    return shared?.text() ?? "";
   }
 
   /** Throws unless the name is free, and all other nodes answer. */
   private async expectRoomFor(name: string): Promise<void> {
-    const { handle, model, directories } = this.context;
+    const { handle, model } = this.context;
     this.expectSupportedPeers();
     if (!isNodeName(name))
       throw new Error(`"${name}" cannot be the name of a node; choose another with --node`);
-    const busy = hasOpenJob(this.context.machine.files, directories.state)
-      ? await whyLocked(this.context.machine, directories.run)
-      : undefined;
+    const busy = await whyBusy(this.context);
     if (busy !== undefined) throw new Error(`${busy} on a node; join when it has ended`);
     if (!hasQuorum(model()) && !model().nodes.includes(name))
       throw new Error("the cluster needs a quorum before it grows; `systole invite` on a node adds one");
@@ -250,8 +239,12 @@ export class Admission {
     if (unsupported !== undefined) throw new Error(unsupported);
   }
 
-  private async enter({ name, key }: Hello, addresses: readonly string[]): Promise<void> {
-    await this.list(name, addresses, { join: { node: name, key } });
+  private async enter(
+    { name, key }: Hello,
+    addresses: readonly string[],
+    overrides: SettingChange[],
+  ): Promise<void> {
+    await this.list(name, addresses, { join: { node: name, key } }, overrides);
     // Each node answers when it has followed the record.
     await this.until(`not all nodes know ${name}`, async () =>
       (await this.membersOnPeers(name)).every(({ configured }) => configured.includes(name)),
@@ -273,11 +266,17 @@ export class Admission {
   }
 
   /** Gives the node these addresses in the configuration of all nodes. */
-  private list(node: string, addresses: readonly string[], members: MemberChange): Promise<void> {
+  private list(
+    node: string,
+    addresses: readonly string[],
+    members: MemberChange,
+    overrides: SettingChange[] = [],
+  ): Promise<void> {
     return this.edit({
       edit: { kind: "add", nodes: [node] },
       addresses: { [node]: addresses },
       members,
+      overrides,
     });
   }
 

@@ -13,8 +13,10 @@ import { whyNoMachine } from "../../node/control/policy-request.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { askCosts, commitsAtStake, warnOf } from "../../node/peers/ask-forecast.js";
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
+import { inSteps } from "../../node/peers/every-node.js";
+import { withMajority } from "../../node/reconfigure/quorum-edits.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadRollingEdit } from "../jobs/index.js";
+import { loadRequestApply } from "../apply/index.js";
 import type { Invited, NodesQuestion } from "./nodes-service.js";
 import { type Outcome, report } from "./outcome.js";
 import { TOKEN_MS, tokensIn } from "./tokens.js";
@@ -93,7 +95,7 @@ export function invite(machine: Machine, options: InviteOptions, terminal: Termi
     )
       return { changed: false, sentences: [`${node} is a node of this cluster already.`] };
     const tokens = await givenTokens(machine, options, terminal);
-    const added = await addMajority(machine, options.runDir);
+    const added = await addMajority(machine, options.runDir, terminal);
     const invited = await invitation(machine, options, tokens);
     const dead = (await statusOf(machine, options.runDir)).nodes.filter(
       ({ kind, state }) => kind !== "ping" && state === "dead",
@@ -110,16 +112,14 @@ export function invite(machine: Machine, options: InviteOptions, terminal: Termi
 }
 
 /** Gives a cluster without a quorum one before it grows, so that three nodes are never without it. Resolves to whether it has changed a node. */
-async function addMajority(machine: Machine, runDir: string): Promise<boolean> {
-  const hasQuorum = await askOwnDaemon<boolean>(machine, runDir, { ask: "may-invite" });
-  const { editAllNodes } = await loadRollingEdit();
-  // Also if this node has a quorum, because an interrupted run may have left another without it.
-  const { ok, reason, changed, mayStillHappen } = await editAllNodes(
-    machine,
-    { name: "majority" },
-    { runDir, timeout: ANSWER_MS / 1000 },
+async function addMajority(machine: Machine, runDir: string, terminal: Terminal): Promise<boolean> {
+  if (await askOwnDaemon<boolean>(machine, runDir, { ask: "may-invite" })) return false;
+  const { applyEdit } = await loadRequestApply();
+  const options = { runDir, timeout: ANSWER_MS / 1000, json: true };
+  const { ok, reason, changed, mayStillHappen } = await inSteps(() =>
+    applyEdit(machine, withMajority, options, terminal),
   );
-  if (ok || hasQuorum) return changed === true;
+  if (ok) return changed === true;
   if (mayStillHappen === true) throw unknownOutcome(reason);
   throw new Error(`the cluster needs a quorum before it grows, and none was added: ${reason}`);
 }

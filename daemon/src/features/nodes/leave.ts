@@ -15,7 +15,7 @@ import { type OperateOptions, requestOperation } from "../../node/control/operat
 import { NewcomerFile } from "../../node/reconfigure/newcomer-file.js";
 import { takenUnits } from "../../node/host/taken-units.js";
 import { askCosts } from "../../node/peers/ask-forecast.js";
-import { isCollision } from "../../node/reconfigure/joint-check.js";
+import { isCollision } from "../../node/reconfigure/revision.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadFoundFiles } from "../sync/index.js";
 import { copiesOf, isIndispensable } from "./copies.js";

@@ -46,7 +46,7 @@ const STEP_MS = 180_000;
 const LOOK_EVERY_MS = 100;
 /** What a machine keeps when it joins another cluster. */
 const KEPT_STATE = /^(journal|generation|former-|saved-|systole\.log|taken-units)/;
-const AGREED_FILES = ["systole.yaml.agreed", "quorum.agreed"];
+const AGREED = "systole.yaml.agreed";
 
 /** The name of a folder for files that are set aside, such as `former-20260131T120000`. */
 export function datedName(prefix: "former" | "saved", { clock }: Machine): string {
@@ -106,7 +106,7 @@ export class NewNode {
   async setAsideFormerCluster(): Promise<void> {
     const { haDir, stateDir } = this.places;
     const state = await this.machine.files.list(stateDir).catch(() => []);
-    for (const name of ["systole.yaml", ...AGREED_FILES, "keys"]) await this.setAside(haDir, name);
+    for (const name of ["systole.yaml", AGREED, "keys"]) await this.setAside(haDir, name);
     for (const name of state.filter((one) => !KEPT_STATE.test(one))) await this.setAside(stateDir, name);
     this.undoing.push(() => this.clearState());
     if (this.machine.files.blocking.exists(join(haDir, this.former)))
@@ -331,7 +331,7 @@ export class NewNode {
 
   async clearState(): Promise<void> {
     const { haDir, stateDir } = this.places;
-    for (const name of AGREED_FILES) await this.machine.files.remove(join(haDir, name));
+    await this.machine.files.remove(join(haDir, AGREED));
     for (const name of await this.machine.files.list(stateDir).catch(() => []))
       if (!KEPT_STATE.test(name)) await this.machine.files.remove(join(stateDir, name), "tree");
   }

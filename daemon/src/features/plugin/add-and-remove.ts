@@ -1,19 +1,19 @@
 // `systole plugin add` and `plugin remove`: change `plugins` of systole.yaml, and apply that. The nodes fetch a new plugin, and replace their daemons in turn.
 import { advised } from "@systole/core/command-lines";
 import { Settings } from "@systole/sdk/daemon";
-import { everyNodeBut, inspectComposition } from "@systole/core";
+import { everyNodeBut, inspectComposition, type Answer } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import { Notifier, ResourceAgent, type Token } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { optionValue } from "../../kit/yaml-text.js";
 import { originOf } from "../../node/config/plugin-entry.js";
+import { ownStatus } from "../../node/control/control-client.js";
 import type { Result } from "../../node/control/operate.js";
 import { type Entry, entriesIn } from "../../node/reconfigure/plugin-copies.js";
 import { loadPlugin } from "../../node/plugins/load-plugins.js";
 import { packedPlace, readManifest } from "../../node/plugins/locate-plugin.js";
 import { setIn, type SettingsDraft, withSettings } from "../../node/reconfigure/edit-settings.js";
-import type { Applied } from "../jobs/index.js";
 import { type ChangeOptions, type FileChange, loadFileChange } from "../resources/index.js";
 import { digestOf, keep, MAX_ARCHIVE_BYTES, unpack } from "./archive.js";
 import { sectionOf } from "../../node/config/feature-settings.js";
@@ -87,13 +87,22 @@ async function add(
     [`${use} ${version} provides ${provides.join(", ")}; it runs as root on every node`],
     true,
   );
-  return resultOf(answer, `has ${use} ${version}`);
+  return resultOf(machine, options, answer, `has ${use} ${version}`);
 }
 
 /** `state`: of each node that has taken part, as in "runs without lamp". */
-function resultOf({ absent, caveat, ...answer }: Applied, state: string): Result {
-  if (absent === undefined) return answer;
-  return { ...answer, reason: [`${everyNodeBut(absent)} ${state}`, caveat ?? []].flat().join("; ") };
+async function resultOf(
+  machine: Machine,
+  { runDir }: ChangeOptions,
+  answer: Answer,
+  state: string,
+): Promise<Result> {
+  if (!answer.ok) return answer;
+  const { nodes } = (await ownStatus(machine, runDir)).status;
+  const absent = nodes.flatMap(({ name, kind, state: its }) =>
+    kind === "normal" && its === "dead" ? name : [],
+  );
+  return { ...answer, reason: `${everyNodeBut(absent)} ${state}` };
 }
 
 export async function removePlugin(
@@ -131,7 +140,7 @@ export async function removePlugin(
       exchangeNotifiers(document, all[at]?.provides ?? [], []);
       for (const key of keys) document.deleteIn([key]);
     });
-    return resultOf(await change.apply(text, [], true), `runs without ${name}`);
+    return resultOf(machine, options, await change.apply(text, [], true), `runs without ${name}`);
   });
 }
 

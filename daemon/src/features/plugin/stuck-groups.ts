@@ -75,7 +75,7 @@ function plannerOf(
   { handle, requests }: DaemonContext,
 ): (() => Promise<readonly PlannedStep[]>) | undefined {
   if (operation.command === "apply")
-    return async () => (await requests.plan(operation.systoleYaml, operation.overwrite)).steps;
+    return async () => (await requests.plan(operation.systoleYaml, operation)).steps;
   if (operation.command === "stop")
     return async () => {
       const { self: node, policy } = handle.status();

@@ -14,7 +14,7 @@ import type { Operation } from "../../node/control/protocol.js";
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { replicationBehind, replicationOf } from "../../node/status/replication.js";
-import { hasOpenJob } from "../jobs/index.js";
+import { isBusy } from "../jobs/index.js";
 import { type Placed, probedAmong, verdictOn } from "./ask-owners.js";
 import type { Verdict } from "./verdict.js";
 import { CONFIRM_MS } from "./watch.js";
@@ -63,9 +63,7 @@ export async function moveOnTrial(
     Promise.allSettled(watch.slowProbes).then(() => context.machine.process.nextTurn()),
   ]);
   // An update must not go on while its node may get a group back.
-  return watch.hasDoubt || hasOpenJob(context.machine.files, context.directories.state)
-    ? trial
-    : Promise.race([trial, answer]);
+  return watch.hasDoubt || isBusy(context) ? trial : Promise.race([trial, answer]);
 }
 
 function isMeant({ key, owner, resources }: GroupView, operation: Operation, self: string): boolean {

@@ -25,7 +25,7 @@ import {
   successorsOf,
 } from "../../node/status/replication.js";
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
-import { hasOpenJob, whyLocked } from "../jobs/index.js";
+import { whyBusy } from "../jobs/index.js";
 import { loadAwaitCopy } from "../sync/index.js";
 import type { Order } from "./replica-service.js";
 import { TestAnswer } from "./test-service.js";
@@ -92,10 +92,7 @@ export async function restartCopies(
       throw new StepFailure(
         `the files of ${group} are not on all standbys: ${notCopied}; ${advised`systole diff ${group}`} compares them, and ${advised`systole sync ${group}`} copies them now`,
       );
-    const { directories } = context;
-    const busy = hasOpenJob(context.machine.files, directories.state)
-      ? await whyLocked(context.machine, directories.run, { mends: true })
-      : undefined;
+    const busy = await whyBusy(context, { mends: true });
     if (busy !== undefined || underWay(context).has(group))
       throw new StepFailure(busy ?? `a restart of ${group} is under way`);
     const behind = running.find((copy) => !isInStep(copy));

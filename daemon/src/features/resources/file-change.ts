@@ -1,35 +1,27 @@
 // Takes an edited text of this node's systole.yaml through `plan` and `apply`, for commands such as `add`. The file itself is written by the
 // daemon, and only when all nodes have agreed.
-import { basename, dirname } from "node:path";
+import { join } from "node:path";
 import type { ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import type { Files } from "@systole/core/files";
 import { diffLines } from "diff";
 import { EXIT_CODES, exitCodeOf } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { confirmation } from "../../kit/questions.js";
 import { paint, sanitize, type Terminal } from "../../kit/terminal.js";
-import { type GivenFile, readConfigFile, shownLine } from "../../node/config/config-file.js";
-import { hasErrors } from "../../node/config/problem.js";
+import { type GivenFile, shownLine } from "../../node/config/config-file.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { readYaml } from "../../node/config/systole-yaml/reader.js";
 import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
 import { newAuthor } from "../../node/control/author.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { askDaemon, ownStatus } from "../../node/control/control-client.js";
-import {
-  type OperateOptions,
-  printResult,
-  requestOperation,
-  type Result,
-} from "../../node/control/operate.js";
+import { type OperateOptions, printResult, type Result } from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
-import { isProblem } from "../../node/problems/problems.js";
-import { NEEDS_RESTART } from "../../node/reconfigure/configuration-change.js";
 import { REPLACES } from "../../node/reconfigure/plan-document.js";
-import type { Digests } from "../../node/reconfigure/recorded-text.js";
+import { InUse } from "../../node/reconfigure/questions.js";
+import { fingerprintOf } from "../../node/reconfigure/start-settings.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { type Applied, loadApplySettings } from "../jobs/index.js";
+import { loadRequestApply } from "../apply/index.js";
 import { loadNeeds, type Needs } from "../sync/index.js";
 
 export interface ChangeOptions extends OperateOptions {
@@ -64,28 +56,16 @@ export function changeFile(
 }
 
 async function begin(machine: Machine, options: ChangeOptions, terminal: Terminal): Promise<FileChange> {
-  const plan = await planOf(machine, options.runDir);
-  const { status } = await ownStatus(machine, options.runDir);
-  const { file: path, problems, needsRestart, steps, quiet } = plan;
-  if (basename(path) !== "systole.yaml")
-    throw new Error(`the configuration is in ${path}; run \`systole convert\` first, or edit haresources`);
-  const isEdited =
-    hasErrors(problems) ||
-    needsRestart.length + steps.length + quiet.length > 0 ||
-    status.alerts?.some((alert) => isProblem(alert, "configuration-not-applied") && alert.node === undefined);
-  if (isEdited === true)
-    throw new Error(
-      `${path} has errors, or edits that were not applied; \`systole plan\` shows them: apply or undo them first`,
-    );
-  return new FileChange(machine, textOf(machine.files, path), plan, status, options, terminal);
+  const { expectInUse, editedText } = await loadRequestApply();
+  const inUse = await expectInUse(machine, options.runDir);
+  if (inUse.edited.length > 0) throw new Error(editedText(inUse.edited));
+  return new FileChange(machine, inUse, (await ownStatus(machine, options.runDir)).status, options, terminal);
 }
 
 export class FileChange {
   constructor(
     private readonly machine: Machine,
-    /** The file as it is. */
-    readonly text: string,
-    private readonly before: PlanDocument,
+    private readonly inUse: InUse,
     readonly status: StatusDocument,
     private readonly options: ChangeOptions,
     readonly terminal: Terminal,
@@ -93,8 +73,13 @@ export class FileChange {
     private readonly author = newAuthor(machine),
   ) {}
 
+  /** The configuration as it is. */
+  get text(): string {
+    return this.inUse.text;
+  }
+
   get haDirectory(): string {
-    return dirname(this.before.file);
+    return this.inUse.haDir;
   }
 
   /** Undefined: the text has errors, which the plan reports. */
@@ -127,34 +112,19 @@ export class FileChange {
     notes: readonly string[],
     isUsualAnswer: boolean,
     check?: (steps: readonly PlanStep[]) => Promise<void>,
-  ): Promise<Applied> {
-    const { runDir } = this.options;
-    const first = await planOf(this.machine, runDir, this.fileWith(text));
-    // The text is made from the latest version, so it means to take back what it lacks of that.
-    const overwrite = first.needsRestart.some(({ code }) => code === "change.conflict");
-    const plan = overwrite ? await planOf(this.machine, runDir, this.fileWith(text), true) : first;
-    const { planSettings, applyWhole } = await loadApplySettings();
-    const settings = await planSettings(this.machine, this.fileWith(text), { runDir });
-    const replaces = settings !== undefined && settings.changes.length > 0;
-    const needsRestart = plan.needsRestart.filter(
-      ({ message }) => !(replaces && message.endsWith(NEEDS_RESTART)),
-    );
+  ): Promise<Answer> {
+    const { revision } = this.inUse;
+    const plan = await this.planOf(text);
+    const replaces = plan.differences?.some(({ cost }) => cost === REPLACES) === true;
     this.show(text, plan.steps, [
-      ...this.newWarnings({ ...plan, needsRestart }),
+      ...(await this.newWarnings(plan)),
       ...(replaces ? [REPLACES] : []),
       ...notes,
     ]);
     await check?.(plan.steps);
     if ((await confirmation(this.machine, this.options, isUsualAnswer)("Apply this on every node?")) !== true)
       throw new Error("cancelled; nothing was changed");
-    if (textOf(this.machine.files, this.before.file) !== this.text)
-      throw new Error(`nothing was changed, because ${this.before.file} has changed meanwhile; try again`);
-    const { author } = this;
-    const show = (line: string): void => void this.terminal.out.write(`${sanitize(line)}\n`);
-    const request = (files?: Digests["files"]): Promise<Answer> => this.request(text, overwrite, files);
-    const answer = await (settings === undefined
-      ? request()
-      : applyWhole(this.machine, settings, { ...this.options, author, show }, request));
+    const answer = await this.request(text, revision);
     return answer.mayStillHappen === true
       ? answer
       : { ...answer, changed: answer.ok || answer.changed === true };
@@ -162,23 +132,29 @@ export class FileChange {
 
   /** Applies `text` without asking, unless another change has followed `applied`. */
   async replace(applied: string, text: string): Promise<boolean> {
-    return textOf(this.machine.files, this.before.file) === applied && (await this.request(text, true)).ok;
+    const now = await (await loadRequestApply()).expectInUse(this.machine, this.options.runDir);
+    return fingerprintOf(now.text) === fingerprintOf(applied) && (await this.request(text, now.revision)).ok;
   }
 
-  private request(text: string, overwrite: boolean, files?: Digests["files"]): Promise<Answer> {
-    const request = {
-      command: "apply",
-      systoleYaml: this.fileWith(text),
-      overwrite,
-      files,
-      author: this.author,
-    } as const;
-    return requestOperation(this.machine, request, this.options, this.terminal);
+  private async request(text: string, base: string): Promise<Answer> {
+    const request = { systoleYaml: this.fileWith(text), base, author: this.author };
+    return (await loadRequestApply()).requestApply(this.machine, request, this.options, this.terminal);
+  }
+
+  private async planOf(text: string): Promise<PlanDocument> {
+    const { machine, options, inUse } = this;
+    const question = { command: "plan", systoleYaml: this.fileWith(text), base: inUse.revision } as const;
+    const answer = await askDaemon(machine, controlSocketPath(options.runDir), question, {
+      timeoutMs: PLAN_MS,
+    });
+    if (answer.ok && answer.plan !== undefined) return answer.plan;
+    throw new Error(answer.reason);
   }
 
   /** Throws the errors. The lines of both are left out, because the operator has no file with this text. */
-  private newWarnings({ problems, needsRestart }: PlanDocument): readonly string[] {
-    const known = this.before.problems.map(({ message }) => message);
+  private async newWarnings({ problems, needsRestart }: PlanDocument): Promise<readonly string[]> {
+    const known =
+      problems.length === 0 ? [] : (await this.planOf(this.text)).problems.map(({ message }) => message);
     const found = [...problems, ...needsRestart].filter(
       ({ severity, message }) => severity === "error" || !known.includes(message),
     );
@@ -192,7 +168,7 @@ export class FileChange {
 
   private show(text: string, steps: readonly PlanStep[], notes: readonly string[]): void {
     const { out } = this.terminal;
-    out.write(`${sanitize(this.before.file)}:\n`);
+    out.write(`${sanitize(this.fileWith(text).path)}:\n`);
     const [before, after] = [readYaml(this.text), readYaml(text)];
     const [was, is] = [before.maskedText().split("\n"), after.maskedText().split("\n")];
     for (const { added, removed, count } of diffLines(before.text, after.text)) {
@@ -204,7 +180,7 @@ export class FileChange {
   }
 
   private fileWith(text: string): GivenFile {
-    return { path: this.before.file, text };
+    return { path: join(this.haDirectory, "systole.yaml"), text };
   }
 }
 
@@ -213,22 +189,4 @@ function stepLines({ kind, group = "", node, stops = [], starts = [] }: PlanStep
     names.length === 0 ? [] : [`${verb} ${names.join(", ")} of ${group} on ${node}`];
   const lines = [...line("stop", stops), ...line("start", starts)];
   return lines.length > 0 ? lines : [`${kind} ${group} on ${node}`];
-}
-
-async function planOf(
-  machine: Machine,
-  runDir: string,
-  systoleYaml?: GivenFile,
-  overwrite?: boolean,
-): Promise<PlanDocument> {
-  const question = { command: "plan", systoleYaml, overwrite } as const;
-  const answer = await askDaemon(machine, controlSocketPath(runDir), question, { timeoutMs: PLAN_MS });
-  if (answer.ok && answer.plan !== undefined) return answer.plan;
-  throw new Error(answer.reason);
-}
-
-function textOf(files: Files, path: string): string {
-  const file = readConfigFile(files, path);
-  if (file.ok) return file.text;
-  throw new Error(`${path} cannot be read: ${file.reason}`);
 }

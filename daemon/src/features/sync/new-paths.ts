@@ -5,7 +5,8 @@ import { logEvent, newEvent } from "@systole/core/events";
 import { checked } from "../../node/control/call-answers.js";
 import type { DaemonContext } from "../../node/peers/service.js";
 import { withSettings } from "../../node/reconfigure/edit-settings.js";
-import { hasOpenJob } from "../jobs/index.js";
+import { recordedIn } from "../../node/reconfigure/revision.js";
+import { isBusy } from "../jobs/index.js";
 import { PEM_NAME } from "./certificates.js";
 import { changesBetween, type FileList, isExcluded, skippedIn } from "./file-list.js";
 import { needsOf } from "./service-needs.js";
@@ -48,15 +49,21 @@ export async function includeNewPaths(
     )
       added.push(path);
   }
-  const text = requests.shared?.text();
-  if (added.length === 0 || text === undefined || (await requests.shared?.unapplied()) !== undefined)
+  const [text, base = ""] = [requests.shared?.text(), recordedIn(handle.status())?.state.current.id];
+  if (
+    added.length === 0 ||
+    text === undefined ||
+    (await requests.shared?.edited().catch(() => undefined))?.length !== 0
+  )
     return false;
-  if (hasOpenJob(context.machine.files, directories.state)) return false;
+  if (isBusy(context)) return false;
   const edited = withSettings(text, (document) => {
     const path = ["sync", group, "paths"];
     if (document.getIn(path) !== undefined) document.setIn(path, [...document.listIn(path), ...added]);
   });
-  const { ok } = await requests.apply({ path: join(directories.ha, "systole.yaml"), text: edited }, signal);
+  const { ok } = await requests.apply({ path: join(directories.ha, "systole.yaml"), text: edited }, signal, {
+    base,
+  });
   if (ok) logEvent(log, newEvent("sync.paths-added", { group, paths: added.join(", ") }));
   return ok;
 }

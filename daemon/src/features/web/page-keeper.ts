@@ -10,7 +10,8 @@ import { operatorSocketPath, readerSocketPath } from "../../node/control/run-dir
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
 import { newAlert } from "../../node/problems/problems.js";
-import { recordedIn } from "../../node/reconfigure/recorded-text.js";
+import { wantedIn } from "../../node/reconfigure/decide.js";
+import { recordedIn } from "../../node/reconfigure/revision.js";
 import { operatorsOf, PageUnit, readNamedFile } from "./page-unit.js";
 import { deleteUnusedFiles, isMadeFile } from "./secret-files.js";
 import { DEFAULT_PORT, type WebYaml } from "./settings.js";
@@ -105,9 +106,9 @@ class PageKeeper implements DaemonTask {
     this.web = web;
     if (web === undefined) {
       // A node that returns gets the record and its files before it uses the change that enables the page.
+      const { state } = recordedIn(handle.status()) ?? {};
       const isComing =
-        before === undefined &&
-        Object.keys(recordedIn(handle.status()).digests?.files ?? {}).some(isMadeFile);
+        before === undefined && Object.keys((state && wantedIn(state).files) ?? {}).some(isMadeFile);
       return isComing ? {} : this.unit.remove().then(() => ({}));
     }
     // Only now, because the files of a change arrive before the change.

@@ -7,7 +7,7 @@ import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import { MAX_BODY_BYTES, type DaemonContext } from "../../node/peers/service.js";
 import { isStatusAlert } from "../../node/problems/problems.js";
 import type { DoctorDocument } from "../doctor/index.js";
-import { hasOpenJob } from "../jobs/index.js";
+import { isBusy } from "../jobs/index.js";
 import type { Upkeep } from "./page-questions.js";
 
 /** An examination runs agents as root on every node, so readers cannot cause more than this. */
@@ -20,8 +20,8 @@ const examination = oncePerDaemon((): { doctor?: Upkeep["doctor"]; nextMs: numbe
 
 /** Answers with the last findings, and begins an examination if one is due and the cluster is at rest. */
 export async function upkeepOf(context: DaemonContext): Promise<Upkeep> {
-  const { model, handle, directories, events, call } = context;
-  const isAtRest = handle.status().policy.stable && !hasOpenJob(context.machine.files, directories.state);
+  const { model, handle, events, call } = context;
+  const isAtRest = handle.status().policy.stable && !isBusy(context);
   if (isAtRest && context.machine.clock.nowMs() >= examination(context).nextMs) {
     examination(context).nextMs = context.machine.clock.nowMs() + EXAMINE_EVERY_MS;
     void examine(context).then((found) => (examination(context).doctor = found));

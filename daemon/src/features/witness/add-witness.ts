@@ -14,9 +14,13 @@ import { untilVoting } from "../../node/control/until-voting.js";
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor } from "../../node/peers/secret-box.js";
+import { withWitness } from "../../node/reconfigure/quorum-edits.js";
+import { isCollision } from "../../node/reconfigure/revision.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadRollingEdit, whyLocked } from "../jobs/index.js";
+import { loadRequestApply } from "../apply/index.js";
+import { whyLocked } from "../jobs/index.js";
 import { type BucketOptions, completedUrl, prepareBucket } from "./add-bucket.js";
+import { editEachNode } from "./edit-each-node.js";
 import { readKeyPair } from "./key-pair.js";
 import { Begun, type WitnessQuestion } from "./witness-service.js";
 import { usageError } from "./witness.js";
@@ -46,7 +50,7 @@ export async function addWitness(
     const given = await readGiven(machine, url, options, terminal).catch((error: unknown) => {
       throw new StepFailure(errorText(error));
     });
-    return add(machine, { url, ...given }, options, show);
+    return add(machine, { url, ...given }, options, terminal, show);
   };
   return printResult(machine.clock, "witness add", () => inSteps(work), options, terminal);
 }
@@ -108,6 +112,7 @@ async function add(
   machine: Machine,
   { url, key, ca }: Given,
   options: AddWitnessOptions,
+  terminal: Terminal,
   show: (progress: string) => void,
 ): Promise<Answer> {
   const { runDir } = options;
@@ -131,7 +136,6 @@ async function add(
   // A node without the key needs the edit, so the refusal need not wait for the checks.
   if ([...nodes.values()].some(({ missing }) => missing.includes("key")))
     refuseLongWait(machine.clock, readyAtMs, options);
-  const { editAllNodes } = await loadRollingEdit();
   const beforeChange = async (): Promise<void> => {
     await untilReady(machine.clock, readyAtMs, options, show);
     await freeLease?.();
@@ -141,8 +145,16 @@ async function add(
   let answer: Answer | undefined;
   try {
     const stored = await ask({ ask: "store", ...secrets }, v.boolean());
-    const edit = { name: "witness", url, cluster, hasCa: ca !== undefined } as const;
-    answer = await editAllNodes(machine, edit, { ...options, beforeChange, show });
+    const edit = { url, cluster, hasCa: ca !== undefined };
+    const { askInUse, applyEdit } = await loadRequestApply();
+    answer = (await askInUse(machine, runDir))?.revision
+      ? await applyEdit(
+          machine,
+          (text, haDir) => withWitness(text, edit, haDir),
+          { ...options, beforeChange },
+          terminal,
+        )
+      : await editEachNode(machine, edit, [...nodes.keys()].toReversed(), { ...options, beforeChange, show });
     if (!answer.ok) return answer;
     const changed = answer.changed === true || [...stored.values()].includes(true);
     const names = [...nodes.keys()].toSorted().join(", ");
@@ -155,8 +167,10 @@ async function add(
       changed,
     };
   } finally {
-    // A job that has taken the lock meanwhile may need the files: that of another `witness add`, or this one's own.
-    if (answer?.ok !== true && (await unlessDaemonIsDown(whyLocked(machine, runDir))) === undefined)
+    // A change that is not over may need the files: that of another `witness add`, or this one's own.
+    const isNeeded =
+      answer?.ok === true || answer?.mayStillHappen === true || isCollision(answer?.reason ?? "");
+    if (!isNeeded)
       await fewAtOnce([...nodes], ([node, { missing: files }]) =>
         unlessDaemonIsDown(askNode(machine, runDir, node, "witness", { ask: "discard", files })),
       );

@@ -11,10 +11,10 @@ import { readConfigFile } from "../../node/config/config-file.js";
 import { settingsOf } from "../../node/config/systole-yaml/reader.js";
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import { SecretBox, SecretInbox } from "../../node/peers/secret-box.js";
-import type { Service } from "../../node/peers/service.js";
-import { ownFile } from "../../node/reconfigure/check-own-files.js";
+import type { Service, DaemonContext } from "../../node/peers/service.js";
+import { ownFile, checkOwnFiles } from "../../node/reconfigure/check-own-files.js";
 import { SettingsDraft } from "../../node/reconfigure/edit-settings.js";
-import { loadNamedEdits } from "../jobs/index.js";
+import { WITNESS_FILES, WitnessEdit, hasWitness, withWitness } from "../../node/reconfigure/quorum-edits.js";
 import { bucketClient, type Witness } from "./add-bucket.js";
 
 const Secrets = { boxes: v.record(v.string(), SecretBox), ca: v.optional(v.string()) };
@@ -33,6 +33,8 @@ const Question = v.variant("ask", [
   }),
   /** Answered with whether a file was written. */
   v.object({ ask: v.literal("store"), ...Secrets }),
+  /** For nodes that share no configuration: puts the witness into systole.yaml, and replaces the daemon. Answered with whether it runs with it already. */
+  v.object({ ask: v.literal("use"), edit: WitnessEdit }),
   /** Removes these files, unless systole.yaml names them. */
   v.object({ ask: v.literal("discard"), files: Files }),
 ]);
@@ -55,7 +57,6 @@ export const witnessService: Service<WitnessQuestion> = {
   forReaders: () => false,
   async answer(question, context) {
     const { directories, model, signal } = context;
-    const { WITNESS_FILES, hasWitness } = await loadNamedEdits();
     const pathOf = (file: keyof typeof WITNESS_FILES): string => join(directories.ha, WITNESS_FILES[file]);
     const { text } = ownFile(context.machine.files, context);
     if (question.ask === "begin") {
@@ -68,6 +69,7 @@ export const witnessService: Service<WitnessQuestion> = {
         hasWitness: hasWitness(document),
       };
     }
+    if (question.ask === "use") return use(question.edit, context);
     if (question.ask === "discard") {
       for (const path of question.files.map(pathOf))
         if (!text.includes(path)) await context.machine.files.remove(path);
@@ -88,6 +90,21 @@ export const witnessService: Service<WitnessQuestion> = {
     );
   },
 };
+
+async function use(edit: WitnessEdit, context: DaemonContext): Promise<boolean> {
+  const { machine, requests, directories } = context;
+  const edited = (text: string): string => withWitness(text, edit, directories.ha);
+  const running = requests.shared?.text() ?? "";
+  if (edited(running) === running) return true;
+  // The new daemon must not bring other changes into effect.
+  const { text } = ownFile(machine.files, context);
+  if (edited(text) !== text) await checkOwnFiles(context, { mayDiffer: "no" });
+  await checkOwnFiles(context, { text: edited(text), mayDiffer: "until-restart" });
+  await requests.editFile(edited);
+  const { ok, reason } = await requests.restart();
+  if (!ok) throw new Error(`its daemon cannot be replaced: ${reason}`);
+  return false;
+}
 
 async function readBucket(machine: Machine, witness: Witness, signal: AbortSignal): Promise<number> {
   await bucketClient(machine, witness).hasRecord(timeLimit(machine.clock, GREETING_MS, signal));

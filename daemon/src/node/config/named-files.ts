@@ -8,11 +8,6 @@ export function filesNamedIn(settings: object | undefined): string[] {
   return pathsIn({ ...settings, logging: undefined });
 }
 
-/** Tells most texts that name none without parsing them. */
-export function mayNameFiles(text: string): boolean {
-  return /\b(?:file|ca|cert|key)["']?\s*:/.test(text);
-}
-
 function pathsIn(value: unknown): string[] {
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value).flatMap(([key, part]) =>

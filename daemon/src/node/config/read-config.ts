@@ -1,6 +1,6 @@
 // Reads the configuration in a directory, and returns the model of the cluster and every problem. There are two formats: heartbeat's three files, to
 // which systole.yaml may add settings, and systole.yaml alone. Both are converted to the same settings, which are then checked.
-import { basename, resolve } from "node:path";
+import { basename, resolve, relative } from "node:path";
 import { advised } from "@systole/core/command-lines";
 import type { ClusterModel } from "@systole/core";
 import type { Files } from "@systole/core/files";
@@ -116,6 +116,8 @@ export interface LoadedConfig {
   readonly security: SecurityChoice;
   /** Undefined: there is no systole.yaml. */
   readonly systoleYamlText: string | undefined;
+  /** The secret files that this node has of its own, by their paths below the directory. */
+  readonly ownFiles?: readonly string[];
   /** Lines by file, for messages that show the position of a problem. Without authkeys, whose lines are secret. */
   readonly sources: ReadonlyMap<string, readonly string[]>;
 }
@@ -188,15 +190,16 @@ export function readBeside(
   machine: Machine,
   options: LoadOptions,
   systoleYamlFile: ConfigFile,
-  { value: systoleYaml, problems }: Parsed<SystoleFile>,
+  parsed: Parsed<SystoleFile>,
 ): LoadedConfig {
-  systoleYamlFile.add(problems);
   const haDirectory = resolve(options.haDirectory);
   const facts = options.facts ?? factsOf(machine);
-  const nodes = Object.entries(systoleYaml.settings.nodes ?? {}).map(
+  const nodes = Object.entries(parsed.value.settings.nodes ?? {}).map(
     ([name, node]) => [name, addressesOf(node)] as const,
   );
   const self = selfName(machine.files, haDirectory, options.node, facts, Object.fromEntries(nodes));
+  const { value: systoleYaml, problems } = parsed.value.forNode?.(self.name) ?? parsed;
+  systoleYamlFile.add(problems);
   const reading: Reading = {
     installation: machine.installation,
     options,
@@ -419,6 +422,7 @@ function loadedFrom(
     problems,
     ...placesIn(systoleYaml),
     systoleYamlText: textOf(systoleYamlFile),
+    ownFiles: ownFilesOf(reading),
     sources: sourcesOf(
       reading,
       files.filter((file) => file !== keysFile || file === systoleYamlFile),
@@ -448,6 +452,12 @@ function withoutNodes(reading: Reading): LoadedConfig {
     systoleYamlText: textOf(file),
     sources: sourcesOf(reading, [file]),
   };
+}
+
+function ownFilesOf({ systoleYaml: { settings }, self, haDirectory }: Reading): readonly string[] {
+  const [, own] =
+    Object.entries(settings.overrides ?? {}).find(([name]) => name.toLowerCase() === self.name) ?? [];
+  return (own?.files ?? []).map((path) => relative(haDirectory, resolve(haDirectory, path)));
 }
 
 function placesIn({

@@ -12,13 +12,19 @@ const PLACES: readonly string[] = ["file", "env", "credential"];
 
 const lastKey = (path: Path): string => path.findLast((step) => typeof step === "string") ?? "";
 
-function isSecret(path: Path, text: string): boolean {
+/** What a node has under `overrides.NODE.settings` is as secret as the key that it replaces. */
+const ownPath = (path: Path): Path =>
+  path[0] === "overrides" && path[2] === "settings" ? path.slice(3) : path;
+
+function isSecret(written: Path, text: string): boolean {
+  const path = ownPath(written);
   if (WITHOUT_SECRET_KEYS.includes(path[0]) || PLACES.includes(lastKey(path))) return false;
   return /webhook/i.test(lastKey(path)) || isSecretParameter(lastKey(path), text);
 }
 
 /** Places where no name tells a secret from another value. */
-function mayBeSecret(path: Path): boolean {
+function mayBeSecret(written: Path): boolean {
+  const path = ownPath(written);
   const [[section], key] = [path, lastKey(path)];
   if (PLACES.includes(key) || WITHOUT_SECRET_KEYS.includes(section)) return false;
   if (section === "authentication") return path.includes("key");

@@ -213,6 +213,7 @@ export const ControlResponse = v.union([
     build: v.optional(v.object({ runtime: v.string(), files: byName(v.string()) })),
     reason: v.optional(v.string()),
     changed: optional(v.boolean(), "false: everything was as requested already"),
+    ticket: optional(v.unknown(), "of an `apply` that goes on while the daemon is replaced"),
     resultFollows: optional(v.literal(true), "the result is sent when the daemon has stopped"),
     status: v.optional(StatusDocument),
     fence: v.optional(FenceDocument),

@@ -119,19 +119,17 @@ export interface DaemonRequests {
   readonly shared?: {
     /** The systole.yaml by which this node runs. */
     text(): string | undefined;
-    /** As `RunningConfiguration.unapplied`. */
-    unapplied(): Promise<"shared" | "quorum" | undefined>;
+    /** For the service `revisions`. Throws if this node accepts no configuration from others. */
+    answer(question: object, from: string): Promise<unknown>;
+    /** The files of this node that have edits which were not applied. Throws like `answer`. */
+    edited(): Promise<readonly string[]>;
     /** Resolves when this node uses the configuration and the keys in its record. */
     followed(): Promise<void>;
-    /** Why it does not use all of that configuration. */
-    failure?(): string | undefined;
-    /** An operator's file with what others have applied since it was made. Undefined: it has errors. */
-    merged?(file: PlanQuestion["systoleYaml"]): Promise<string | undefined>;
   };
   /** Returns what another configuration would change. Changes nothing. */
-  plan(systoleYaml: PlanQuestion["systoleYaml"], overwrite?: boolean): Promise<PlanDocument>;
+  plan(systoleYaml: PlanQuestion["systoleYaml"], how?: ApplyHow): Promise<PlanDocument>;
   /** Applies another configuration on every node, or on none. */
-  apply(systoleYaml: PlanQuestion["systoleYaml"], signal: AbortSignal, how?: ApplyHow): Promise<Answer>;
+  apply(systoleYaml: PlanQuestion["systoleYaml"], signal: AbortSignal, how?: ApplyHow): Promise<ApplyAnswer>;
   /** Adds or deletes nodes, or changes weight or site of one, on all nodes. */
   editNodes(edit: NodeEdit, signal: AbortSignal): Promise<Answer>;
   /** Reads the configuration and the keys again. */
@@ -144,23 +142,33 @@ export interface DaemonRequests {
   restart(how?: Restart): Promise<Answer>;
 }
 
-export interface ApplyHow extends Amendment {
-  /** The file wins where it conflicts with another change. */
+export interface ApplyHow {
+  /** The file may take back what others have applied since it was written. */
   readonly overwrite?: boolean | undefined;
-  /** See `applyOrUndo`. */
+  /** The revision from which a command has made the text. It is refused if that is no longer the current one. */
+  readonly base?: string | undefined;
+  /** False: the change stays although a group has failed with it. */
   readonly undo?: boolean | undefined;
-  /** New addresses of nodes are not tried. */
+  /** New addresses of nodes are not tried, and new daemons need not adopt their groups. */
   readonly force?: boolean | undefined;
+  /** Only this node loads the file. */
+  readonly local?: boolean | undefined;
   readonly author?: Author | undefined;
+  readonly timeoutMs?: number | undefined;
 }
 
-/** `ignoresEdits`: the file may have edits of groups that were not applied. */
-export type Restart = Parameters<Cluster["depart"]>[0] & { readonly ignoresEdits?: boolean };
+/** With a `ticket` the change is recorded, and the command must ask for its progress, because the daemon is about to be replaced. */
+export type ApplyAnswer = Answer & { readonly ticket?: unknown };
+
+/** `isExamined`: the installed program has just examined the configuration with which it will start. */
+export type Restart = Parameters<Cluster["depart"]>[0] & { readonly isExamined?: boolean };
 
 export interface NodeEdit {
   readonly edit: NodeRequest;
   /** Of nodes that are added, by name. */
   readonly addresses?: undefined | Readonly<Record<string, readonly string[]>>;
+  /** What a node that is added needs under `overrides`. */
+  readonly overrides?: readonly { path: string[]; after?: unknown }[];
   /** Recorded in the same change. The nodes then agree on a configuration, even if they have not shared one so far. */
   readonly members?: MemberChange;
   readonly author?: undefined | Author;
@@ -179,12 +187,4 @@ export interface PeerAccess {
   wrap?(operation: Operation, perform: () => Promise<Answer>): Promise<Answer>;
   /** Performs the operation on the node that it concerns. */
   route(operation: RoutedOperation, signal: AbortSignal): Promise<Answer>;
-}
-
-/** What a command changes besides the shared keys. */
-export interface Amendment {
-  /** Every living node runs with these already. */
-  readonly settings?: readonly { path: string[]; before?: unknown; after?: unknown }[] | undefined;
-  /** The digests of secret files, by path. */
-  readonly files?: Record<string, string> | undefined;
 }

@@ -10,7 +10,7 @@ import type { RecentEntries } from "../journal/journal.js";
 import { statusDocument } from "../status/status-document.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import { type ControlResponse, type FailureCode, KeyDocument } from "./answer-schema.js";
-import type { Answer, ClusterHandle, DaemonRequests, PeerAccess } from "./cluster-handle.js";
+import type { Answer, ClusterHandle, DaemonRequests, PeerAccess, ApplyAnswer } from "./cluster-handle.js";
 import { Connection, followEvents } from "./connection.js";
 import { fenceDocument } from "./fence-document.js";
 import { policyRequest } from "./policy-request.js";
@@ -214,15 +214,19 @@ export class ControlServer {
           : { ...good, answers };
       }
       if (request.command === "plan")
-        return { ...good, plan: await attached.requests.plan(request.systoleYaml, request.overwrite) };
+        return { ...good, plan: await attached.requests.plan(request.systoleYaml, request) };
       if (isFenceQuestion(request)) {
         const fence = await fenceDocument(handle, request);
         return fence === undefined ? failure("refused", unknownPeer(handle)) : { ...good, fence };
       }
       const answer = await this.operate(attached, request);
       if ("code" in answer) return answer;
-      const { reason, changed } = answer;
-      const told = changed === undefined ? { reason } : { reason, changed };
+      const { reason, changed, ticket }: ApplyAnswer = answer;
+      const told = {
+        reason,
+        ...(changed !== undefined && { changed }),
+        ...(ticket !== undefined && { ticket }),
+      };
       return { ...good, ...told, ...(endsDaemon(request) && { resultFollows: true }) };
     } catch (error) {
       this.options.log.error("control.answer.failed", { command: asked.command, error });

@@ -9,7 +9,7 @@ import { every } from "../../kit/time.js";
 import type { StatusDocument } from "../status/status-schema.js";
 import type { ControlResponse } from "./answer-schema.js";
 import { newAuthor } from "./author.js";
-import type { Answer } from "./cluster-handle.js";
+import type { Answer, ApplyAnswer } from "./cluster-handle.js";
 import { askOperating, askReading } from "./control-client.js";
 import { endsDaemon, type Operation } from "./protocol.js";
 import { restartDaemon } from "./restart-daemon.js";
@@ -50,7 +50,7 @@ export async function requestOperation(
   request: Operation,
   options: OperateOptions,
   terminal: Terminal,
-): Promise<Answer> {
+): Promise<ApplyAnswer> {
   const timeoutMs = Math.round(options.timeout * 1000);
   const isAuthored = request.command === "apply" || request.command === "node";
   const ask = (): Promise<ControlResponse> => {
@@ -67,8 +67,13 @@ export async function requestOperation(
     : ask());
   if (!answer.ok) return failureOf(answer);
   if (answer.resultFollows === true) return { ok: false, reason: ENDED, mayStillHappen: true };
-  const { reason = "done", changed } = answer;
-  return { ok: true, reason, ...(changed !== undefined && { changed }) };
+  const { reason = "done", changed, ticket } = answer;
+  return {
+    ok: true,
+    reason,
+    ...(changed !== undefined && { changed }),
+    ...(ticket !== undefined && { ticket }),
+  };
 }
 
 /** A daemon that stops or fails during an operation does not know its outcome. */

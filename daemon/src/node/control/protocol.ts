@@ -93,7 +93,8 @@ export type RecordOperation = v.InferOutput<typeof RecordOperation>;
 /** A configuration in place of the systole.yaml that the daemon reads. Absent: that file. */
 const systoleYaml = v.optional(v.object({ path: text(MAX_PATH), text: v.string() }));
 const overwrite = v.optional(v.boolean());
-const PlanQuestion = v.object({ command: v.literal("plan"), systoleYaml, overwrite });
+const base = v.optional(v.string());
+const PlanQuestion = v.object({ command: v.literal("plan"), systoleYaml, overwrite, base });
 export type PlanQuestion = v.InferOutput<typeof PlanQuestion>;
 
 const CHANGE_OPERATIONS = [
@@ -102,7 +103,8 @@ const CHANGE_OPERATIONS = [
     overwrite,
     undo: v.optional(v.boolean()),
     force: v.optional(v.boolean()),
-    files: v.optional(v.record(v.string(), v.string())),
+    base,
+    local: v.optional(v.boolean()),
     author: v.optional(Author),
   }),
   timed("reload", {}),

@@ -9,6 +9,7 @@ import type { Machine } from "../../kit/machine.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { guardTime } from "../config/address-safety.js";
 import { FORMER_SCRIPT } from "../config/known-services.js";
+import { linkDirectory } from "../reconfigure/secret-files.js";
 
 type Left = NonNullable<Parameters<Succession["leave"]>[0]>;
 
@@ -31,6 +32,7 @@ export class SuccessionFile implements Succession {
   readonly withinMs: number;
   private readonly path: string;
   private readonly boot: string;
+  private readonly links: string;
   private groups: string;
   private readonly model: ClusterModel;
   private isThere = true;
@@ -46,13 +48,14 @@ export class SuccessionFile implements Succession {
     this.boot = bootId(machine.files);
     this.path = join(directory, "successor.json");
     this.withinMs = guardTime(model.timings) ?? 0;
-    this.groups = groupsIn(model);
+    this.links = linkDirectory(directory);
+    this.groups = groupsIn(model, this.links);
     this.model = model;
   }
 
   /** The configuration was changed while the daemon runs. */
   configured(model: ClusterModel): void {
-    this.groups = groupsIn(model);
+    this.groups = groupsIn(model, this.links);
   }
 
   take(): ReturnType<Succession["take"]> {
@@ -80,7 +83,9 @@ export class SuccessionFile implements Succession {
     const { placement } = model;
     return (
       placement !== undefined &&
-      NO_QUORUM.some((noQuorum) => groups === groupsIn({ ...model, placement: { ...placement, noQuorum } }))
+      NO_QUORUM.some(
+        (noQuorum) => groups === groupsIn({ ...model, placement: { ...placement, noQuorum } }, this.links),
+      )
     );
   }
 
@@ -120,14 +125,16 @@ export class SuccessionFile implements Succession {
   }
 }
 
-/** A hash of everything that says what the groups are and where they may run. */
-function groupsIn(model: ClusterModel): string {
+/** A hash of everything that says what the groups are and where they may run. A link to a secret file counts as that file. */
+function groupsIn(model: ClusterModel, links: string): string {
   const { self, nodes, groups, resources, placement, providers } = withFormerScript(model);
   const { policy, membership } = providers;
   // `clone` follows from the placement.
   const specs = resources.map(({ clone: _clone, ...spec }) => spec);
   const what = [self, nodes, groups, specs, placement, policy, membership];
-  return createHash("sha256").update(JSON.stringify(what)).digest("hex");
+  return createHash("sha256")
+    .update(JSON.stringify(what).replaceAll(`"${links}/`, '"/'))
+    .digest("hex");
 }
 
 /** The model as 1.2 hashes it: without `handover`, and with the init script of `FORMER_SCRIPT`, which finds what the native agent has started. */

@@ -11,7 +11,6 @@ import {
   CALL_MESSAGE,
   type DaemonContext,
   type DaemonHook,
-  type Preparation,
   type DaemonTask,
   type OperationWrapper,
   type Services,
@@ -24,7 +23,6 @@ interface Part {
   readonly calls?: Services;
   readonly wraps?: OperationWrapper;
   readonly task?: DaemonHook;
-  readonly prepare?: Preparation;
 }
 
 export class DaemonServices implements PeerAccess {
@@ -61,12 +59,6 @@ export class DaemonServices implements PeerAccess {
 
   async request(question: CallQuestion, isReader: boolean): Promise<readonly NodeAnswer[]> {
     return (await this.loaded()).request(question, isReader);
-  }
-
-  /** Never rejects. */
-  async prepare(text: string, stage: Parameters<Preparation>[2]): Promise<void> {
-    for (const { name, prepare } of this.parts)
-      await prepare?.(text, this.context, stage)?.catch(this.logFailure(name));
   }
 
   async withPeers(looked?: Promise<void>): Promise<StatusDocument | undefined> {

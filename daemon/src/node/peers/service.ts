@@ -73,13 +73,6 @@ export interface DaemonTask {
 /** Called at the daemon's start, before peers are heard, and after each reconfiguration, until it returns a task. Every daemon loads it, so it imports the task lazily. */
 export type DaemonHook = (context: DaemonContext, isAtStart: boolean) => Promise<DaemonTask> | undefined;
 
-/** `same`: the node runs with that text already. `refused`: a second call, because the node cannot run with it. */
-export type Preparation = (
-  text: string,
-  context: DaemonContext,
-  stage: "same" | "new" | "refused",
-) => Promise<void> | undefined;
-
 /** Performs an operator's request by calling `proceed`, or refuses it. */
 export type OperationWrapper = (
   operation: Operation,

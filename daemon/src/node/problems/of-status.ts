@@ -279,8 +279,7 @@ export const STATUS_PROBLEMS = {
   },
   "configuration-not-applied": {
     text: "{path} has edits that were not applied",
-    matters:
-      "edits of nodes, groups and the quorum have no effect, also after a reboot; nor has a file with errors",
+    matters: "they have no effect, also after a reboot",
     advice: "`systole plan` on that node shows them, and `systole apply` applies them",
     permitsUpdate: true,
   },
@@ -288,14 +287,6 @@ export const STATUS_PROBLEMS = {
     text: "{node} cannot use all of the cluster's configuration: {reason}",
     matters: "it cannot take over the groups that have changed",
     advice: "correct that on {node}, which tries again by itself, or run `systole config rollback`",
-    permitsUpdate: true,
-  },
-  "settings-differ": {
-    isMendedByChange: true,
-    text: "{nodes} run with different {settings}[, and catching up has failed: {why}]",
-    matters: "after a cut the nodes may disagree on when, and whether, to take over",
-    advice: "run `systole apply --overwrite` on the node whose file is right",
-    isShared: true,
     permitsUpdate: true,
   },
   "group-unreachable": {

@@ -25,11 +25,18 @@ interface FileCheck {
 export async function checkOwnFiles(context: DaemonContext, { text, mayDiffer }: FileCheck): Promise<void> {
   await checkWritable(context.machine.files, context.directories.ha);
   const given = text === undefined ? undefined : { ...ownFile(context.machine.files, context), text };
-  const { problems, needsRestart, steps, quiet } = await context.requests.plan(given);
+  const {
+    problems,
+    needsRestart,
+    steps,
+    quiet,
+    differences: settings = [],
+  } = await context.requests.plan(given);
   const error = problems.find(({ severity }) => severity === "error");
   if (error !== undefined)
     throw new Error(`${error.file}${given === undefined ? "" : ", after the edit"}: ${error.message}`);
-  const differences = steps.length + quiet.length + (mayDiffer === "no" ? needsRestart.length : 0);
+  const differences =
+    steps.length + quiet.length + (mayDiffer === "no" ? needsRestart.length + settings.length : 0);
   if (differences > 0 && mayDiffer !== "yes")
     throw new Error(
       "its files have changes that its daemon does not use yet; `systole plan` shows them there: apply or undo them first",

@@ -11,6 +11,7 @@ import {
   firstOnes,
 } from "@systole/core";
 import type { NodeView, SealMode } from "@systole/core/ports";
+import { definedFields } from "../../kit/defined-fields.js";
 import type { Installation } from "../../kit/machine.js";
 import type { GivenFile } from "../config/config-file.js";
 import type { EffectiveValue } from "../config/effective-values.js";
@@ -18,12 +19,14 @@ import { withoutSettings, SECTION } from "../config/feature-settings.js";
 import { Problems, WHOLE_FILE, type Position, type Problem } from "../config/problem.js";
 import type { GoodConfig, LoadedConfig, LoadOptions } from "../config/read-config.js";
 import type { UsableKeys } from "../config/signing-keys.js";
-import type { ClusterHandle, Amendment } from "../control/cluster-handle.js";
-import type { SettingChange } from "./change-log.js";
+import type { Settings } from "../config/systole-yaml/reader.js";
+import type { ClusterHandle } from "../control/cluster-handle.js";
+import { type SettingChange, LoggedChange } from "./change-log.js";
 import type { ListedNodes } from "./edit-systole-yaml.js";
 import type { GroupChange } from "./group-changes.js";
-import type { Lineage } from "./lineage.js";
-import type { RecordedText } from "./recorded-text.js";
+import type { Mixing } from "./mixed-settings.js";
+import { Revision } from "./revision.js";
+import type { Digests } from "./secret-files.js";
 
 /** The configuration that a daemon runs with. */
 export interface Running {
@@ -33,35 +36,39 @@ export interface Running {
   readonly systoleYamlText?: string;
   /** It is the whole configuration; there is no ha.cf. */
   readonly isWhole: boolean;
-  /** The agreed text whose shared settings it has. */
-  readonly agreed?: string | undefined;
+  /** The secret files that this node has of its own, by its `overrides`. */
+  readonly ownFiles: readonly string[];
+  /** Those with which the daemon has started. Absent with heartbeat's files. */
+  readonly start?: StartSettings | undefined;
+}
+
+/** What a daemon reads only when it starts: keys of systole.yaml, and the digests of the secret files that plugins get. */
+export interface StartSettings {
+  readonly settings: Settings;
+  readonly files: Digests;
 }
 
 export interface ExamineRequest {
   readonly options: Pick<LoadOptions, "haDirectory" | "node" | "insecure">;
   readonly running: Running;
-  /** Replaces the systole.yaml of the directory. */
+  /** The digests of the secret files that are in use. */
+  readonly files?: Digests;
+  /** An operator's file, instead of the systole.yaml of the directory. */
   readonly systoleYaml?: GivenFile;
-  /** It is the agreed configuration of all nodes. Keys and settings that need a restart stay as they are on this node. */
-  readonly isForAll?: boolean;
+  /** Instead of a file: what all nodes are to run. */
+  readonly revision?: Pick<Revision, "text" | "files" | "isPartial">;
+  /** Instead of a file: nodes to add to the running configuration, or to delete. */
+  readonly nodes?: ListedNodes;
+  /** The revision is not recorded yet, so it may still be refused. */
+  readonly isChecked?: boolean;
   /** Errors that leave a model do not prevent the change, and a resource without an agent gets one that is not installed. */
   readonly isTolerant?: boolean;
-  /** Asks for `Examined.recorded`. `encoded`: what the cluster record has. */
-  readonly toRecord?: Amendment & { readonly encoded: string };
-  /** It takes a change back, while a group is not served. */
-  readonly isUndo?: boolean;
-  /** Instead of a whole file: nodes to add to the running configuration, or to delete. */
-  readonly nodes?: ListedNodes;
-  /** This node took part in the check: `running` was the agreed configuration until now. */
-  readonly wasAsked?: boolean;
   /** A node whose key comes with this configuration. */
   readonly joining?: string | undefined;
-  /** With `isForAll`: the text that the other side of a partition has agreed on. Its changes are taken too, except where they conflict. */
-  readonly rival?: { readonly text: string; readonly base: string } | undefined;
-  /** The file is an operator's, and is merged with what was applied since its base. Says what a conflict does. */
-  readonly onConflict?: "refuse" | "overwrite";
-  /** Absent: the nodes have agreed on nothing yet. */
-  readonly lineage?: Lineage | undefined;
+  /** The file must not take these changes back. `behindSinceMs`: as `OwnFiles` has it. */
+  readonly history?:
+    | { readonly changes: readonly LoggedChange[]; readonly behindSinceMs: number | undefined }
+    | undefined;
   /** When the daemon started, by the wall clock. Absent: it looks for new code of its plugins itself. */
   readonly startedAtMs?: number;
 }
@@ -85,28 +92,11 @@ export interface Examined {
   readonly problems: readonly Problem[];
   /** Absent with errors. */
   readonly change?: Change;
-  /** The new text of this node's systole.yaml when it follows the agreement. Absent: the file stays. */
-  readonly file?: string;
-  /** The text that `file` replaces, and whether that has edits. */
-  readonly fileBefore?: string;
-  readonly isEdited?: boolean;
-  /** Whether that text or the running one spells out a secret, and whether `file` has one that `fileBefore` lacks. */
-  readonly hadSecret?: boolean;
-  readonly addsSecret?: boolean;
-  /** What the cluster record gets, if all nodes can follow it as a whole. */
-  readonly recorded?: RecordedText;
-  /** Every setting in which the text differs from the running one, except keys. */
+  /** Every setting and secret file that differs from the running one, except keys. */
   readonly settings?: SettingChange[];
-  /** The quorum settings with which this node follows the agreement. */
-  readonly quorum?: unknown;
-  /** The agreed text with the changes of `rival`. */
-  readonly united?: { readonly text: string; readonly hasConflicts: boolean };
-  /** The operator's file lacked changes that were applied since its base. */
-  readonly wasMerged?: boolean;
-  /** The file that is there has changes that were never agreed on. */
-  readonly hasUnagreed?: boolean;
-  /** `file` differs from the one that is there, and cannot be written. */
-  readonly isReadOnly?: boolean;
+  /** Of an operator's file: the secret files that it names, and the digests of those that this node has for all. */
+  readonly named?: readonly string[];
+  readonly files?: Digests;
 }
 
 export interface Change {
@@ -114,14 +104,24 @@ export interface Change {
   readonly groups: readonly GroupChange[];
   /** Changes of nodes, placement rules and the settings of features, as a sentence. */
   readonly rules?: string;
-  /** Changes that need a restart, or another command. With any of them no other change is taken over either. */
+  /** Changes that a running daemon cannot take over, each with its line. */
   readonly needsRestart: readonly Problem[];
+  /** Changes that no daemon can make in one step. */
+  readonly blockers: readonly Problem[];
+  /** Why `apply` must not bring an operator's file to all nodes. */
+  readonly refusals: readonly Problem[];
+  /** As `changedStartKeys`. */
+  readonly startKeys: string[];
+  /** Absent: this node needs no new daemon. */
+  readonly mixing?: Mixing | undefined;
+  /** The text that the nodes must run before that of an operator's file. */
+  readonly firstStep?: string | undefined;
 }
 
 export function runningBy(loaded: LoadedConfig & GoodConfig): Running {
-  const { model, effective = [], systoleYamlText, settingsPath } = loaded;
+  const { model, effective = [], systoleYamlText, settingsPath, ownFiles = [] } = loaded;
   const isWhole = settingsPath === loaded.resourcesPath;
-  return { model, effective, isWhole, ...(systoleYamlText !== undefined && { systoleYamlText }) };
+  return { model, effective, isWhole, ownFiles, ...(systoleYamlText !== undefined && { systoleYamlText }) };
 }
 
 export function changesSomething(change: Change | undefined): boolean {
@@ -164,27 +164,30 @@ export const READ_AT_START = [
   "security.insecure",
 ];
 
-/**
- * The changes that need a restart of the daemon, each with its line. Empty: the running daemon can apply everything. `changedKeys`: those of
- * `READ_AT_START` that have changed.
- */
-export function needsRestart(
+/** Both are empty if the running daemon can apply everything. `changedKeys`: those of `READ_AT_START` that have changed. */
+export function obstaclesTo(
   installation: Installation,
   running: Before,
   next: GoodConfig,
   changedKeys: readonly string[],
-): readonly Problem[] {
+): Pick<Change, "needsRestart" | "blockers"> {
   const all = obstaclesBetween(
     withoutSettings(installation, running.model),
     withoutSettings(installation, continued(next.model, running.model)),
   );
+  const fixed = all.filter(({ kind }) => kind === "fixed");
   // Settings that plugins get besides their own part follow from the others.
   const causes = [
-    ...all.filter((one) => one.kind !== "fixed" || !isPassedToPlugin(one.part, next)),
+    ...fixed.filter((one) => one.kind === "fixed" && !isPassedToPlugin(one.part, next)),
     ...changedKeys.map((part) => ({ kind: "fixed", part }) as const),
   ];
-  const problems = (causes.length > 0 ? causes : all).map((one) => problemOf(one, running, next));
-  return [...new Map(problems.map((problem) => [problem.message, problem])).values()];
+  const problemsOf = (some: readonly Obstacle[]): readonly Problem[] => [
+    ...new Map(some.map((one) => problemOf(one, running, next)).map((one) => [one.message, one])).values(),
+  ];
+  return {
+    needsRestart: problemsOf(causes.length > 0 ? causes : fixed),
+    blockers: problemsOf(all.filter(({ kind }) => kind !== "fixed")),
+  };
 }
 
 /** What prevents the change in the present state of the cluster. */
@@ -267,7 +270,7 @@ function problemOf(obstacle: Obstacle, running: Before, next: GoodConfig): Probl
 export const BY_KEYS =
   "`systole keys seal` and `systole keys rotate` change the keys of all nodes, and `systole keys reload` reads those of this one";
 
-export const NEEDS_RESTART =
+const NEEDS_RESTART =
   ", which needs a restart; write it on each node, and restart one daemon after the other";
 
 function fixedProblem(part: string, running: Before, next: GoodConfig): Problem {
@@ -380,6 +383,21 @@ export function continued(next: ClusterModel, running: ClusterModel): ClusterMod
     return before !== undefined && stays ? before : use;
   });
   return keepsMedia(next, running) ? withMediaOf(running, { ...next, plugins }) : { ...next, plugins };
+}
+
+/** What a daemon runs until it is replaced: its own model, with the nodes and groups of the next one. */
+export function withGroupsOf(next: ClusterModel, running: ClusterModel): ClusterModel {
+  const [was, is] = [running.providers, next.providers];
+  if (was.policy !== is.policy || was.membership !== is.membership) return running;
+  const { nodes, nodeAddresses, arbiter, failback, groups, resources, requests } = next;
+  // The quorum comes with the new daemon.
+  const placement = next.placement && { ...next.placement, noQuorum: running.placement?.noQuorum };
+  const agents = next.plugins.filter(
+    ({ use, from }) =>
+      from === undefined && use.startsWith("agent-") && !running.plugins.some((one) => one.use === use),
+  );
+  const live = { nodes, nodeAddresses, arbiter, failback, groups, resources, requests, placement };
+  return definedFields({ ...running, ...live, plugins: [...running.plugins, ...agents] }) as ClusterModel;
 }
 
 /** `model` with the UDP media of `other`. */

@@ -11,17 +11,24 @@ import {
   type Clock,
 } from "@systole/core/ports";
 import { timeLimit, pause } from "../../kit/time.js";
-import { errorsAmong, sentenceOf } from "../config/problem.js";
+import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
 import type { Answer, ClusterHandle, NodeEdit } from "../control/cluster-handle.js";
+import { unheardNodes } from "../peers/living-peers.js";
+import type { Examined } from "./configuration-change.js";
 import type { NewcomerFile, NewcomerKind } from "./newcomer-file.js";
-import { type Agreement, type StopDeleted, unheardNodes } from "./agree-on-configuration.js";
 import type { ListedNodes } from "./edit-systole-yaml.js";
+import type { StopDeleted } from "./propose.js";
 import type { RunningConfiguration } from "./running-configuration.js";
+import { SharedConfiguration } from "./shared-configuration.js";
 
 interface NodeEditsInit {
   readonly handle: ClusterHandle;
   readonly configuration: RunningConfiguration;
-  readonly agreement: Agreement;
+  /** Throws what `whyUnshareable` says. */
+  readonly shared: () => Promise<SharedConfiguration>;
+  readonly whyUnshareable: () => string | undefined;
+  /** The nodes share a configuration already. */
+  readonly isShared: () => boolean;
   readonly log: Logger;
   readonly newcomer: NewcomerFile;
 }
@@ -61,13 +68,13 @@ export class NodeEdits {
 
   /** Ends this node if the record has deleted it, and forgets deleted nodes that a peer's older list has brought back. */
   followRecord(): void {
-    const { handle, agreement, configuration } = this.init;
+    const { handle, configuration } = this.init;
     const { self, nodes, policy } = handle.status();
     const deleted = Object.keys(policy.record?.deleted ?? {});
     // A machine that is added again may first see a record in which it is deleted.
     const { wasMember } = this;
     this.wasMember = Object.hasOwn(policy.record?.members ?? {}, self);
-    if (agreement.agreed === undefined) return;
+    if (!this.init.isShared()) return;
     if (wasMember && deleted.includes(self)) void this.retire("the cluster record");
     const stale = nodes.filter(
       ({ name }) => deleted.includes(name) && !namesOfMembers(configuration.model).includes(name),
@@ -80,12 +87,19 @@ export class NodeEdits {
     const { edit } = request;
     if (edit.kind === "weight" || edit.kind === "site") return this.tell(edit);
     const names = [...new Set(edit.nodes.map((name) => name.toLowerCase()))];
-    await this.init.agreement.caughtUp();
+    if (this.init.isShared()) await (await this.init.shared()).follower.wake();
     const before = this.listed();
     const answer = await (edit.kind === "add"
       ? this.add(names, request, signal)
       : this.delete(names, request, signal));
     return { ...answer, changed: this.listed() !== before };
+  }
+
+  /** Whether a change of the nodes changes the systole.yaml of all. Under the home rule it does so only from the first `apply` on. */
+  private editsFile(): boolean {
+    const { handle, configuration, isShared } = this.init;
+    const hasRecord = handle.status().policy.record !== undefined;
+    return (configuration.model.placement !== undefined || isShared()) && hasRecord && configuration.isWhole;
   }
 
   /** The nodes, and where frames are sent. */
@@ -130,11 +144,11 @@ export class NodeEdits {
 
   private async add(
     names: readonly string[],
-    { addresses = {}, members, author }: NodeEdit,
+    { addresses = {}, members, author, overrides }: NodeEdit,
     signal: AbortSignal,
   ): Promise<Answer> {
-    const { agreement, configuration } = this.init;
-    if (!agreement.isWhole && members === undefined) {
+    const { configuration } = this.init;
+    if (!this.editsFile() && members === undefined) {
       const { deleted = {} } = this.init.handle.status().policy.record ?? {};
       const again = names.filter((name) => Object.hasOwn(deleted, name));
       const recorded =
@@ -149,7 +163,7 @@ export class NodeEdits {
     }
     const add = Object.fromEntries(names.map((name) => [name, addresses[name] ?? []]));
     const next = `copy ${configuration.path} and the key to the new node, start its daemon, and see in \`systole status\` whether it joins`;
-    return withAdvice(await this.agreeOn({ add }, members ?? {}, signal, author), next);
+    return withAdvice(await this.agreeOn({ add, more: overrides }, members ?? {}, signal, author), next);
   }
 
   private async delete(names: readonly string[], request: NodeEdit, signal: AbortSignal): Promise<Answer> {
@@ -196,10 +210,10 @@ export class NodeEdits {
     request: NodeEdit,
     signal: AbortSignal,
   ): Promise<Answer> {
-    const { handle, agreement, configuration } = this.init;
+    const { handle, configuration } = this.init;
     const { policy } = handle.status();
     const isShared =
-      agreement.isWhole && gone.some((name) => namesOfMembers(configuration.model).includes(name));
+      this.editsFile() && gone.some((name) => namesOfMembers(configuration.model).includes(name));
     const isRecorded = isShared || gone.some((name) => Object.hasOwn(policy.record?.members ?? {}, name));
     const running = this.running(gone);
     const refusal =
@@ -262,10 +276,10 @@ export class NodeEdits {
   }
 
   private members(): readonly string[] {
-    const { handle, configuration, agreement } = this.init;
+    const { handle, configuration } = this.init;
     const { nodes, policy } = handle.status();
     const listed = nodes.flatMap(({ kind, name }) => (kind === "normal" ? name : []));
-    const configured = agreement.isWhole ? configuration.model.nodes : [];
+    const configured = this.editsFile() ? configuration.model.nodes : [];
     return [...new Set([...listed, ...configured, ...Object.keys(policy.record?.members ?? {})])];
   }
 
@@ -326,15 +340,17 @@ export class NodeEdits {
     author: NodeEdit["author"],
     stop?: StopDeleted,
   ): Promise<Answer> {
-    const { configuration, agreement } = this.init;
-    await agreement.caughtUp();
-    const examined = await configuration.consider(undefined, {
-      nodes,
-      joining: members.join?.node,
-      amendment: {},
-    });
-    const lacking = errorsAmong(examined.problems).find(({ code }) => code === "medium.incomplete");
-    if (lacking === undefined) return agreement.apply({ ...examined, author }, signal, members, stop);
+    const { configuration, shared, whyUnshareable } = this.init;
+    const reason = whyUnshareable();
+    if (reason !== undefined) return { ok: false, reason };
+    let lacking: Problem | undefined;
+    const examine = async (): Promise<Examined> => {
+      const examined = await configuration.consider(undefined, { nodes, joining: members.join?.node });
+      lacking = errorsAmong(examined.problems).find(({ code }) => code === "medium.incomplete");
+      return examined;
+    };
+    const answer = await (await shared()).proposer.propose(examine, { author, members, stop }, signal);
+    if (lacking === undefined) return answer;
     const [name = "NODE"] = Object.keys(nodes.add ?? {});
     return {
       ok: false,
@@ -344,10 +360,10 @@ export class NodeEdits {
 
   /** Why the shared configuration could not do without these nodes. Asked before they are stopped. */
   private async whyNeeded(names: readonly string[]): Promise<string | undefined> {
-    const { agreement, configuration } = this.init;
-    if (!agreement.isWhole) return undefined;
+    const { configuration } = this.init;
+    if (!this.editsFile()) return undefined;
     const { change, problems } = await configuration.consider(undefined, { nodes: { delete: names } });
-    const errors = change?.needsRestart ?? errorsAmong(problems);
+    const errors = change?.blockers ?? errorsAmong(problems);
     return errors.length === 0 ? undefined : `nothing was changed: ${errors.map(sentenceOf).join("; ")}`;
   }
 }

@@ -1,24 +1,9 @@
-// Edits the text of a systole.yaml: takes over the groups, nodes and settings that all nodes have agreed on, and adds or removes nodes. Comments stay.
+// Reads the nodes in the text of a systole.yaml, and adds or removes some. Comments stay.
 import { isSameData } from "@systole/core";
 import { isRecord } from "@systole/core/ports";
-import type { Installation } from "../../kit/machine.js";
-import { FeatureSettings } from "../config/feature-settings.js";
-import { type Settings, settingsOf, valueAt } from "../config/systole-yaml/reader.js";
+import { type Settings, settingsOf } from "../config/systole-yaml/reader.js";
+import { SettingChange } from "./change-log.js";
 import { type SettingsDraft, withSettings } from "./edit-settings.js";
-
-/** Taken over from the agreed text as a whole. */
-const sharedKeys = (installation: Installation): readonly string[] => [
-  "arbiter",
-  "groups",
-  "resources",
-  "constraints",
-  "defaults",
-  ...installation.offered(FeatureSettings).map(({ key }) => key),
-];
-export const agreedKeys = (installation: Installation): readonly string[] => [
-  "nodes",
-  ...sharedKeys(installation),
-];
 
 export { type Settings, settingsOf };
 
@@ -32,98 +17,23 @@ export function addressesIn(text: string): ReadonlyMap<string, readonly string[]
   );
 }
 
-interface AgreedFileInit {
-  readonly own: string;
-  readonly agreed: string;
-  /** Nodes that stay as `own` has them. */
-  readonly kept?: readonly string[];
-  readonly onlyNodes?: boolean;
-}
-
-/** Returns this node's file with the agreed settings in it. */
-export function agreedFile(
-  installation: Installation,
-  { own, agreed, kept = [], onlyNodes = false }: AgreedFileInit,
-): string {
-  const [mine = {}, theirs = {}] = [settingsOf(own), settingsOf(agreed)];
-  const differing = kept
-    .flatMap((name) => listedAs(mine, name) ?? [])
-    .map((key) => ["nodes", key])
-    .filter((path) => !isSameData(valueAt(mine, path), valueAt(theirs, path)));
-  const keys = onlyNodes ? ["nodes"] : agreedKeys(installation);
-  const isRestAlike = Object.keys({ ...mine, ...theirs }).every(
-    (key) => keys.includes(key) || isSameData(mine[key], theirs[key]),
-  );
-  if (!onlyNodes && differing.length === 0 && isRestAlike) return agreed;
-  const takeOver = (draft: SettingsDraft): void => {
-    for (const key of keys) draft.setIn([key], theirs[key]);
-    for (const path of differing) draft.setIn(path, valueAt(mine, path));
-    if (!onlyNodes && "policy" in theirs) draft.setIn(["policy"], theirs["policy"]);
-    for (const name of deletedNodes(mine, draft.toJS())) draft.dropIn(["overrides"], isNamed(name));
-  };
-  return withSettings(own, takeOver, agreed);
-}
-
-/** The settings that decide which side of a partition serves. */
-export function quorumIn(text: string): Settings {
-  const { quorum, isolation, plugins = [] } = settingsOf(text) ?? {};
-  return { quorum, isolation, plugins: [plugins].flat().filter(isQuorumPlugin) };
-}
-
-function isQuorumPlugin(entry: unknown): boolean {
-  return isRecord(entry) && String(entry["use"]).includes("quorum");
-}
-
-/** `text` with the quorum settings of `other`, if that has a quorum. */
-export function withQuorum(text: string, other = ""): string {
-  const wanted = quorumIn(other);
-  if (wanted["quorum"] === undefined || isSameData(wanted, quorumIn(text))) return text;
-  return withSettings(text, (draft) => {
-    const others = draft.listIn(["plugins"]).filter((entry) => !isQuorumPlugin(entry));
-    const plugins = [others, wanted["plugins"]].flat();
-    for (const [key, value] of Object.entries({ ...wanted, plugins })) draft.setIn([key], value);
-  });
-}
-
-/** Gives a file with edits that were not applied the agreed list of nodes. Undefined: the list has not changed, or is among the edits. */
-export function withAgreedNodes(
-  { own, agreed, before }: Record<"own" | "agreed" | "before", string>,
-  hasPlacement: boolean,
-): string | undefined {
-  if (isAlikeIn(["nodes"], before, agreed) || !isAlikeIn(["nodes"], before, own)) return undefined;
-  const theirs = settingsOf(agreed) ?? {};
-  const mine = withListedNodes(own, { delete: deletedNodes(settingsOf(before) ?? {}, theirs) }, hasPlacement);
-  return withSettings(mine, (draft) => draft.setIn(["nodes"], theirs["nodes"]), agreed);
-}
-
-/** Whether two files have the same values for the settings that nodes agree on, however they are written. */
-export function isAgreedAlike(installation: Installation, one: string, other: string): boolean {
-  return isAlikeIn(agreedKeys(installation), one, other);
-}
-
-/** A key may be a path, as in `security.readers`. */
-export function isAlikeIn(keys: readonly string[], one: string, other: string): boolean {
-  return one === other || isSameData(partOf(one, keys), partOf(other, keys));
-}
-
-function partOf(text: string, keys: readonly string[]): unknown {
-  const json = settingsOf(text);
-  return json === undefined ? text : keys.map((key) => valueAt(json, key.split(".")));
-}
-
 export interface ListedNodes {
   /** By name, the addresses where they are known. */
   readonly add?: Readonly<Record<string, readonly string[]>>;
   readonly delete?: readonly string[];
+  /** Such as the `overrides` of a new node. */
+  readonly more?: readonly SettingChange[] | undefined;
 }
 
 /** The policy stays what it is, also where the number of nodes implies it. `hasPlacement`: it is `placement`. */
 export function withListedNodes(
   text: string,
-  { add = {}, delete: gone = [] }: ListedNodes,
+  { add = {}, delete: gone = [], more = [] }: ListedNodes,
   hasPlacement: boolean,
 ): string {
   return withSettings(text, (draft) => {
+    for (const { path, after } of more) draft.setIn(path, after);
+    if (isSameData(draft.getIn(["overrides"]), {}) && more.length > 0) draft.deleteIn(["overrides"]);
     const groups = Object.keys(draft.getIn(["groups"]) ?? {});
     // With more than two nodes, a second one under `prefer` would select placement. With two it follows from the first.
     for (const path of hasPlacement ? [] : groups.map((group) => ["groups", group, "prefer"]))
@@ -159,5 +69,3 @@ function isNamed(name: string): (written: unknown) => boolean {
 const nodesIn = ({ nodes }: Settings): readonly string[] => Object.keys(nodes ?? {});
 const listedAs = (settings: Settings, name: string): string | undefined =>
   nodesIn(settings).find(isNamed(name));
-const deletedNodes = (before: Settings, after: Settings): readonly string[] =>
-  nodesIn(before).filter((name) => listedAs(after, name) === undefined);

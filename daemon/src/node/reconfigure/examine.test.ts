@@ -24,9 +24,17 @@ async function severityOf(text: string, wanted = "resource.unfit"): Promise<read
   const options = { haDirectory: made.path, node: "master" };
   const { model, effective = [] } = loadConfig(machine, options);
   if (model === undefined) throw new Error("no model");
-  const running = { model, effective, systoleYamlText: FILE, isWhole: true };
-  const { problems } = await examine(machine, { options, running, systoleYaml: { path: "new.yaml", text } });
-  return problems.filter(({ code }) => code === wanted).map(({ severity }) => severity);
+  const running = { model, effective, systoleYamlText: FILE, isWhole: true, ownFiles: [] };
+  const history = { changes: [], behindSinceMs: undefined };
+  const { problems, change } = await examine(machine, {
+    options,
+    running,
+    history,
+    systoleYaml: { path: "new.yaml", text },
+  });
+  return [...problems, ...(change?.refusals ?? [])]
+    .filter(({ code }) => code === wanted)
+    .map(({ severity }) => severity);
 }
 
 it(

@@ -1,11 +1,10 @@
 // Examines another configuration for a running daemon: the checks of `systole check`, the keys, and what differs from the running one. Plain data
 // in, plain data out, because a process of its own does it.
 import { join, resolve } from "node:path";
-import { isSameResource, predecessors, specOf } from "@systole/core";
-import type { Files } from "@systole/core/files";
+import { isSameResource, predecessors, specOf, firstOnes, isSameData } from "@systole/core";
 import { SystoleError, errorText } from "@systole/core/ports";
 import type { Machine, Installation } from "../../kit/machine.js";
-import { ConfigFile, readConfigFile, type GivenFile } from "../config/config-file.js";
+import { ConfigFile, type GivenFile } from "../config/config-file.js";
 import { factsOf, type MachineFacts } from "../config/machine-facts.js";
 import { namesIn, untypableNames } from "../config/names.js";
 import { hasErrors, Problems, WHOLE_FILE, type Parsed, type Problem } from "../config/problem.js";
@@ -21,7 +20,7 @@ import {
 } from "../config/read-config.js";
 import { keysOf, readAuthKeys, type UsableKeys } from "../config/signing-keys.js";
 import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
-import { hasNewSecret } from "../config/systole-yaml/reader.js";
+import { valueAt } from "../config/systole-yaml/reader.js";
 import { failureOnTrial } from "../plugins/lone-providers.js";
 import {
   misencodedSecrets,
@@ -29,11 +28,11 @@ import {
   reloadedResources,
   unfitResources,
 } from "../plugins/plugin-problems.js";
+import { SettingChange } from "./change-log.js";
 import { pluginsWithNewCode } from "./changed-code.js";
 import {
   BY_KEYS,
   changesSomething,
-  needsRestart,
   READ_AT_START,
   runningBy,
   type Change,
@@ -41,24 +40,27 @@ import {
   type ExamineRequest,
   type KeysRead,
   type Running,
+  type StartSettings,
+  obstaclesTo,
 } from "./configuration-change.js";
-import {
-  addressesIn,
-  agreedFile,
-  isAgreedAlike,
-  isAlikeIn,
-  quorumIn,
-  settingsOf,
-  withAgreedNodes,
-  withListedNodes,
-} from "./edit-systole-yaml.js";
+import { settingsOf, withListedNodes } from "./edit-systole-yaml.js";
 import { changedGroups, changedRules, memberOf } from "./group-changes.js";
-import { agreedPath } from "./lineage.js";
-import { asChange, differences, mergeConfigurations } from "./merge-configurations.js";
-import { amendmentBetween, nextRecorded } from "./next-recorded.js";
-import { rebaseFile } from "./rebase-file.js";
-import { decodeRecorded } from "./recorded-text.js";
-import { isOfKeys } from "./start-settings.js";
+import { mixingOf } from "./mixed-settings.js";
+import { pluginChanges } from "./plugin-changes.js";
+import { changedFiles, digestsOf, sharedAmong } from "./secret-files.js";
+import { takenBack } from "./stale-file.js";
+import {
+  changedStartKeys,
+  changesBetween,
+  keysIn,
+  namesOf,
+  secretFilesIn,
+  startSettingsOf,
+  textFor,
+  withChanges,
+  withLiveSettingsOf,
+} from "./start-settings.js";
+import { agreedPath } from "./stored-state.js";
 
 /** Agents are asked for this long whether their resources could run; the remaining ones are not asked. */
 const AGENTS_MS = 10_000;
@@ -68,7 +70,7 @@ export async function examine(
   request: ExamineRequest,
   facts?: MachineFacts,
 ): Promise<Examined> {
-  const files = await examineFiles(machine, request, facts);
+  const files = await examined(machine, { ...request, systoleYaml: fileOf(machine, request) }, facts);
   const found = new Problems(files.settingsPath);
   const packed = files.change?.next.model.plugins.flatMap(({ from }) => (from?.digest ? from.specifier : []));
   const staying = request.running.model.plugins.filter(
@@ -80,227 +82,27 @@ export async function examine(
       "plugin.code-changed",
       `the plugin ${name} has new code, which the daemon only loads when it starts; restart the daemon`,
     );
-  return {
-    ...files,
-    ...textsOf(machine.installation, request, files),
-    ...secretsOf(request.running, files),
-    problems: [...files.problems, ...found.found],
-  };
+  return { ...files, problems: [...files.problems, ...found.found] };
 }
 
-function secretsOf(
-  { systoleYamlText: own = "" }: Running,
-  { file, fileBefore = "" }: Examined,
-): Pick<Examined, "hadSecret" | "addsSecret"> {
-  if (file === undefined) return {};
-  return {
-    hadSecret: [own, fileBefore].some((text) => hasNewSecret("", text)),
-    addsSecret: hasNewSecret(fileBefore, file),
-  };
-}
+type Request = Omit<ExamineRequest, "systoleYaml"> & { readonly systoleYaml: GivenFile | undefined };
 
-function textsOf(
-  installation: Installation,
-  { running, toRecord, rival }: ExamineRequest,
-  { change, united }: Examined,
-): Pick<Examined, "settings" | "recorded"> {
-  if (change === undefined) return {};
-  const text = change.next.systoleYamlText ?? "";
-  const [was = {}, is = {}] = [settingsOf(running.systoleYamlText ?? ""), settingsOf(text)];
-  const settings = differences(installation, was, is, Object.keys({ ...was, ...is }))
-    .map(asChange)
-    .filter((one) => !isOfKeys(one));
-  if (toRecord === undefined) return { settings };
-  const amendment = rival
-    ? amendmentBetween(installation, decodeRecorded(rival.base), decodeRecorded(rival.text))
-    : toRecord;
-  return {
-    settings,
-    recorded: nextRecorded(installation, decodeRecorded(toRecord.encoded), united?.text ?? text, amendment),
-  };
-}
-
-async function examineFiles(
-  machine: Machine,
-  request: ExamineRequest,
-  facts: MachineFacts | undefined,
-): Promise<Examined> {
-  const { options, running, systoleYaml, isForAll, nodes, rival } = request;
-  if (nodes !== undefined) {
-    const text = withListedNodes(running.systoleYamlText ?? "", nodes, running.model.placement !== undefined);
-    return examined(
-      machine,
-      { ...request, systoleYaml: { path: join(options.haDirectory, "systole.yaml"), text } },
-      facts,
-    );
-  }
-  if (systoleYaml === undefined) return examineEdited(machine, request, facts);
-  if (isForAll !== true)
-    return withoutDroppedKeys(
-      machine.files,
-      await examineEdited(machine, request, facts),
-      systoleYaml,
-      options.haDirectory,
-    );
-  if (rival !== undefined) {
-    const { text, conflicts } = mergeConfigurations(machine.installation, {
-      base: decodeRecorded(rival.base).text,
-      ours: systoleYaml.text,
-      theirs: decodeRecorded(rival.text).text,
-    });
-    const found = await examineAgreed(machine, request, { ...systoleYaml, text }, facts);
-    if (found.change?.needsRestart.length === 0)
-      return { ...found, united: { text, hasConflicts: conflicts.length > 0 } };
-  }
-  return examineAgreed(machine, request, systoleYaml, facts);
-}
-
-/** An operator's file, with what others have applied since its base. */
-async function examineEdited(
-  machine: Machine,
-  request: ExamineRequest,
-  facts: MachineFacts | undefined,
-): Promise<Examined> {
-  const { options, running, systoleYaml, lineage, onConflict } = request;
-  const {
-    path,
-    text: written,
-    file,
-  } = new ConfigFile(machine.files, resolve(options.haDirectory), "systole.yaml", true, systoleYaml);
-  if (onConflict === undefined || lineage === undefined || running.agreed === undefined || !file.ok)
-    return examined(machine, request, facts);
-  const real = (one: string): Promise<string> => machine.files.realPath(one).catch(() => one);
-  const ownPath = resolve(options.haDirectory, "systole.yaml");
-  const { text, conflicts } = rebaseFile(machine.installation, {
-    file: { path: (await real(path)) === (await real(ownPath)) ? ownPath : path, text: written },
-    writtenMs: await machine.files.info(path).then(
-      (found) => (found.isFile() ? found.ctimeMs : Infinity),
-      () => Infinity,
-    ),
-    ownPath,
-    running: running.systoleYamlText ?? "",
-    lineage,
-  });
-  const wasMerged = text !== written;
-  const found = await examined(
-    machine,
-    wasMerged ? { ...request, systoleYaml: { path, text } } : request,
-    facts,
-  );
-  const [notes, refused] = [new Problems(path), new Problems(path)];
-  if (wasMerged)
-    notes.warning(
-      WHOLE_FILE,
-      "change.merged",
-      "the configuration has changed since this file was made; those changes are kept",
-    );
-  for (const conflict of onConflict === "refuse" ? conflicts : [])
-    refused.error(
-      WHOLE_FILE,
-      "change.conflict",
-      `${conflict}; write the cluster's version into the file, or run \`systole apply --overwrite\``,
-    );
-  const [lines, writtenLines] = [text.split("\n"), written.split("\n")];
-  const asWritten = (problem: Problem): Problem =>
-    wasMerged && problem.line > 0
-      ? { ...problem, line: writtenLines.indexOf(lines[problem.line - 1] ?? "") + 1 }
-      : problem;
-  const change = found.change && {
-    ...found.change,
-    needsRestart: [...refused.found, ...found.change.needsRestart.map(asWritten)],
-  };
-  return {
-    ...found,
-    wasMerged,
-    problems: [...notes.found, ...found.problems.map(asWritten)],
-    ...(change && { change }),
-  };
-}
-
-/** A text for all nodes, and what becomes of this node's file. */
-async function examineAgreed(
-  machine: Machine,
-  request: ExamineRequest,
-  { path, text: agreed }: GivenFile,
-  facts: MachineFacts | undefined,
-): Promise<Examined> {
-  const { options, running, wasAsked, lineage } = request;
-  const { systoleYamlText: own = "", model } = running;
-  // With the same text, the nodes are those with which the daemon has started. No node can run with a list that lacks it.
-  const kept = agreed === running.agreed || !addressesIn(agreed).has(model.self) ? model.nodes : [];
-  const text = agreedFile(machine.installation, { own, agreed, kept });
-  const checked = await examined(
-    machine,
-    { ...request, systoleYaml: { path, text } },
-    facts,
-    wasAsked !== true,
-  );
-  const there = readConfigFile(machine.files, path);
-
-  const found = { ...checked, quorum: quorumIn(text), ...(there.ok && { fileBefore: there.text }) };
-  if (!there.ok) return found;
-  const last = readConfigFile(machine.files, agreedPath(path));
-  const before = running.agreed === undefined && last.ok ? last.text : own;
-  const base =
-    lineage === undefined || isAgreedAlike(machine.installation, there.text, before) ? before : lineage.base;
-  // Keys in the file may be newer than the running ones. A file that means the same stays as its author wrote it.
-  if (isAgreedAlike(machine.installation, there.text, text)) return { ...found, file: there.text };
-  const isEdited = base === undefined || !isAgreedAlike(machine.installation, there.text, base);
-  if (
-    isEdited &&
-    !isAgreedAlike(
-      machine.installation,
-      mergeConfigurations(machine.installation, { base, ours: there.text, theirs: text }).text,
-      text,
-    )
-  ) {
-    // The daemon may use the new list already, if the edit was saved after the check.
-    const [file] = [before, base ?? before].flatMap(
-      (one) =>
-        withAgreedNodes({ own: there.text, agreed: text, before: one }, model.placement !== undefined) ?? [],
-    );
-    return {
-      ...found,
-      hasUnagreed: true,
-      isEdited,
-      ...(file !== undefined && { file }),
-    };
-  }
-  const isReadOnly = await machine.files.checkAccess(options.haDirectory, "write").then(
-    () => false,
-    () => true,
-  );
-  return {
-    ...found,
-    file: agreedFile(machine.installation, { own: there.text, agreed: text }),
-    isEdited,
-    isReadOnly,
-  };
-}
-
-/** `apply` leaves keys and access as each node has them, so a file that changes them is refused. */
-function withoutDroppedKeys(files: Files, found: Examined, given: GivenFile, haDirectory: string): Examined {
-  const { change, ...rest } = found;
-  const own = readConfigFile(files, join(haDirectory, "systole.yaml"));
-  if (change?.next.model.placement === undefined || change.needsRestart.length > 0 || !own.ok) return found;
-  const dropped = new Problems(given.path);
-  for (const key of ["authentication", "security.mode"].filter(
-    (one) => !isAlikeIn([one], own.text, given.text),
-  ))
-    dropped.error(
-      WHOLE_FILE,
-      "yaml.contradiction",
-      `\`${key}\` differs from this node's systole.yaml, and \`systole apply\` does not change it; ${BY_KEYS}`,
-    );
-  return dropped.found.length === 0 ? found : { ...rest, problems: [...found.problems, ...dropped.found] };
+/** Undefined: the files of the directory. */
+function fileOf({ installation }: Machine, request: ExamineRequest): GivenFile | undefined {
+  const { options, running, systoleYaml, revision, nodes } = request;
+  const [path, own] = [resolve(options.haDirectory, "systole.yaml"), running.systoleYamlText ?? ""];
+  if (nodes !== undefined)
+    return { path, text: withListedNodes(own, nodes, running.model.placement !== undefined) };
+  return revision === undefined ? systoleYaml : { path, text: textFor(installation, revision, own) };
 }
 
 async function examined(
   machine: Machine,
-  { options, running, systoleYaml, joining, isForAll, isUndo, wasAsked, isTolerant = false }: ExamineRequest,
+  request: Request,
   facts: MachineFacts | undefined,
-  isAgreed = false,
 ): Promise<Examined> {
+  const { options, running, systoleYaml, joining, revision, isChecked, isTolerant = false } = request;
+  const isRecorded = revision !== undefined && isChecked !== true;
   const asked = {
     ...options,
     joining,
@@ -315,21 +117,87 @@ async function examined(
   const problems = [
     ...loaded.problems,
     ...(await refusals(machine, loaded, options.haDirectory)),
-    ...(isAgreed ? [] : untypableNames(loaded, namesIn(running.model))),
-    ...(isAgreed ? [] : await misencodedSecrets(machine, loaded)),
-    ...(facts === undefined
-      ? await unfit(machine, loaded, running, isForAll === true || isUndo === true)
-      : []),
-  ].map(isAgreed ? (problem) => problem : endangering(loaded, running));
+    ...(isRecorded ? [] : untypableNames(loaded, namesIn(running.model))),
+    ...(revision === undefined ? await misencodedSecrets(machine, loaded) : []),
+    ...(facts === undefined ? await unfit(machine, loaded, running, revision !== undefined) : []),
+  ].map(isRecorded ? (problem) => problem : endangering(loaded, running));
   const keys = readKeys(machine, options.haDirectory, file, parsed);
   const common = { keys, settingsPath: loaded.settingsPath, resourcesPath: loaded.resourcesPath, problems };
   if ((hasErrors(problems) && !isTolerant) || !isGood(loaded)) return common;
+
+  const haDirectory = resolve(options.haDirectory);
+  const [before = "", after = ""] = [running.systoleYamlText, loaded.systoleYamlText];
+  const isOperators = revision === undefined && request.nodes === undefined;
+  const named = isOperators ? secretFilesIn(after, haDirectory, loaded.model) : [];
+  const files = sharedAmong(await digestsOf(machine.files, haDirectory, named), loaded.ownFiles ?? []);
+  const digests = sharedAmong(revision?.files ?? { ...request.files, ...files }, loaded.ownFiles ?? []);
+  const settings = [
+    ...changesBetween(before, after),
+    ...changedFiles(request.files ?? {}, digests, haDirectory, "its present one"),
+  ];
   const reloaded = facts === undefined ? await reloadedResources(machine, running.model, loaded.model) : [];
-  const change = changeTo(machine.installation, loaded, running, reloaded);
+  const start = running.start && startSettingsOf(machine.installation, loaded, haDirectory, digests);
+  const change = changeTo(machine.installation, loaded, running, reloaded, start, haDirectory);
   // Each node tries it before the commit, because their releases and plugins may differ.
-  const failed =
-    (isForAll !== true || wasAsked === true) && changesSomething(change) ? await trial(machine, loaded) : [];
-  return failed.length > 0 ? { ...common, problems: [...problems, ...failed] } : { ...common, change };
+  const failed = !isRecorded && changesSomething(change) ? await trial(machine, loaded) : [];
+  if (failed.length > 0) return { ...common, problems: [...problems, ...failed] };
+  if (!isOperators) return { ...common, settings, change };
+  const forAll = {
+    refusals: await refusalsOf(machine, request, loaded, change, settings),
+    firstStep: firstStepOf(machine.installation, before, after, change, settings),
+  };
+  return { ...common, settings, named, files, change: { ...change, ...forAll } };
+}
+
+async function refusalsOf(
+  machine: Machine,
+  { options, running, history }: Request,
+  { settingsPath: path, systoleYamlText = "", model }: GoodConfig,
+  { mixing }: Change,
+  settings: readonly SettingChange[],
+): Promise<readonly Problem[]> {
+  const found = new Problems(path);
+  if (mixing?.refusal !== undefined) found.error(WHOLE_FILE, "yaml.contradiction", mixing.refusal);
+  if (history === undefined) return found.found;
+  const real = (one: string): Promise<string> => machine.files.realPath(one).catch(() => one);
+  const ownPath = resolve(options.haDirectory, "systole.yaml");
+  const isOwn = (await real(path)) === (await real(ownPath));
+  const otherKeys = keysIn(systoleYamlText).filter(
+    (one) => !keysIn(running.systoleYamlText ?? "").some((own) => isSameData(own, one)),
+  );
+  if (!isOwn && otherKeys.length > 0)
+    found.error(
+      WHOLE_FILE,
+      "yaml.contradiction",
+      `\`${namesOf(otherKeys)}\` differs from this node's systole.yaml, and \`systole apply\` does not change it; ${BY_KEYS}`,
+    );
+  const info =
+    isOwn || path === `${ownPath}.former` ? undefined : await machine.files.info(path).catch(() => undefined);
+  const sinceMs =
+    (isOwn ? history.behindSinceMs : info?.isFile() === true ? info.ctimeMs : undefined) ?? Infinity;
+  const advice = `make that change in this file too (${agreedPath(options.haDirectory)} has the cluster's version), or take it back with \`systole apply --overwrite\``;
+  for (const sentence of firstOnes(
+    takenBack(settings, { changes: history.changes, sinceMs, isOwn, self: model.self }),
+  ))
+    found.error(WHOLE_FILE, "change.conflict", `${sentence}; ${advice}`);
+  return found.found;
+}
+
+/** Timings that change much pass through some that go with both. A plugin that a new resource may need comes before the groups. */
+function firstStepOf(
+  installation: Installation,
+  before: string,
+  after: string,
+  { mixing, groups }: Change,
+  settings: readonly SettingChange[],
+): string | undefined {
+  const plugins = settings.flatMap(pluginChanges);
+  const needsPlugin =
+    groups.some(({ starts }) => starts.length > 0) &&
+    plugins.some(({ kind }) => kind === "added" || kind === "upgraded");
+  if (mixing === undefined || (!needsPlugin && mixing.timingsBetween === undefined)) return undefined;
+  const text = withChanges(after, mixing.timingsBetween ?? []);
+  return needsPlugin ? withLiveSettingsOf(installation, before, text) : text;
 }
 
 /** A configuration with which the engine fails would take out every node, and leave none to undo it. */
@@ -395,23 +263,40 @@ function endangering(
   };
 }
 
+/** `start`: the start settings of `loaded`. Undefined with heartbeat's files. */
 function changeTo(
   installation: Installation,
   loaded: GoodConfig,
   running: Running,
   reloaded: readonly string[],
+  start: StartSettings | undefined,
+  haDirectory: string,
 ): Change {
   const next = runningBy(loaded);
   const rules = changedRules(installation, running.model, next.model);
-  const [before = "", after = ""] = [running.systoleYamlText, loaded.systoleYamlText];
-  const changedKeys = isAlikeIn(READ_AT_START, before, after)
-    ? []
-    : READ_AT_START.filter((key) => !isAlikeIn([key], before, after));
+  const [before, after] = [
+    running.start?.settings ?? settingsOf(running.systoleYamlText ?? ""),
+    start?.settings ?? settingsOf(loaded.systoleYamlText ?? ""),
+  ];
+  const changedKeys = READ_AT_START.filter(
+    (key) => !isSameData(valueAt(before, key.split(".")), valueAt(after, key.split("."))),
+  );
+  const obstacles = obstaclesTo(installation, running, loaded, changedKeys);
+  const startKeys = running.start && start ? changedStartKeys(running.start, start, haDirectory) : [];
+  const needsNewDaemon = start !== undefined && startKeys.length + obstacles.needsRestart.length > 0;
   return {
     next,
     groups: changedGroups(running.model, loaded.model, reloaded),
     ...(rules !== undefined && { rules }),
-    needsRestart: needsRestart(installation, running, loaded, changedKeys),
+    ...obstacles,
+    refusals: [],
+    startKeys,
+    mixing: needsNewDaemon
+      ? mixingOf(
+          { settings: before ?? {}, model: running.model },
+          { settings: start.settings, model: next.model },
+        )
+      : undefined,
   };
 }
 
@@ -439,7 +324,7 @@ function signingKeys(
   if (isAlone && hasErrors(problems)) return withErrors(path);
   try {
     return isAlone
-      ? keysIn(machine, systoleYaml, haDirectory, path)
+      ? usableKeys(machine, systoleYaml, haDirectory, path)
       : readAuthKeys(machine.files, join(haDirectory, "authkeys"), "daemon");
   } catch (error) {
     return { refused: errorText(error) };
@@ -447,7 +332,7 @@ function signingKeys(
 }
 
 /** Throws `AUTHKEYS_INVALID`, with the place. */
-function keysIn(machine: Machine, systoleYaml: SystoleFile, directory: string, path: string): UsableKeys {
+function usableKeys(machine: Machine, systoleYaml: SystoleFile, directory: string, path: string): UsableKeys {
   const problems = new Problems(path);
   const { credentialsDirectory } = factsOf(machine);
   const { sign, keys } = keysOf(

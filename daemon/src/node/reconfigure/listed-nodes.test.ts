@@ -1,9 +1,8 @@
 // Tests how nodes are added to the text of a systole.yaml, and deleted from it.
 import { expect, it } from "vitest";
 import { parse } from "yaml";
-import { machine } from "../../testkit/real-machine.js";
 import { policyOf } from "../config/systole-yaml/placement.js";
-import { agreedFile, withListedNodes } from "./edit-systole-yaml.js";
+import { withListedNodes } from "./edit-systole-yaml.js";
 
 const FILE = `cluster: web
 nodes:
@@ -45,7 +44,7 @@ it("keeps the policy that only the third node has implied", () => {
   const three =
     "nodes: { a: {}, b: {}, c: {} }\ngroups: { web: { resources: [nginx], prefer: [a, b, c] } }\n";
   const agreed = withListedNodes(three, { delete: ["c"] }, true);
-  expect(agreedFile(machine.installation, { own: three, agreed })).toContain("policy: placement");
+  expect(agreed).toContain("policy: placement");
 });
 
 it("gives a listed node another address, and keeps its other settings", () => {

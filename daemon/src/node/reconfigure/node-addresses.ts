@@ -5,10 +5,9 @@ import type { Machine } from "../../kit/machine.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import { livingPeers } from "../peers/living-peers.js";
 import { mediaRenewal } from "./configuration-change.js";
-import { hasOwnAddress } from "./starting-configuration.js";
 import type { NodeAnswer } from "../control/call-answers.js";
 
-/** Asks a node why it does not use the configuration of the record. It answers with null if it does. */
+/** Asks a node anything. */
 export type AskState = (node: string, timeoutMs: number) => Promise<NodeAnswer>;
 
 const ADVICE = "correct the address, give it to the machine first, or add --force if it gets it later";
@@ -34,7 +33,10 @@ export async function unreachedNodes(
     status.policy.record?.modes[name] === "standby"
       ? []
       : addressesOf(name, after).filter((one) => !addressesOf(name, before).includes(one));
-  const isOwn = (address: string): boolean => hasOwnAddress(machine.system, [address]);
+  const held = Object.values(machine.system.interfaces()).flatMap((some = []) =>
+    some.map(({ address }) => address),
+  );
+  const isOwn = (address: string): boolean => held.includes(address);
   // Behind a NAT no listed address is the machine's own.
   const foreign = addressesOf(before.self, before).some(isOwn)
     ? newOf(before.self).filter((one) => isIPv4(one) && !isOwn(one))

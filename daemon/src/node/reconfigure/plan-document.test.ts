@@ -34,11 +34,12 @@ it("lists a change of each key of the schema, with its cost", async () => {
       await examine(machine, { options, running }, seedMachine()),
       loaded.model,
       { status: sampleStatus } as never,
+      false,
     );
     const [found] = differences ?? [];
     expect([key, ...(differences ?? [])]).toMatchObject([
       key,
-      { path: path.slice(0, found?.path.length), cost: expect.stringContaining("restarts") },
+      { path: path.slice(0, found?.path.length), cost: expect.stringMatching(/restarts|keep running/) },
     ]);
   }
 });

@@ -5,11 +5,18 @@ import { groupBy } from "../../kit/group-by.js";
 import type { PlanDocument, PlanStep } from "../control/answer-schema.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import { replicationOf } from "../status/replication.js";
+import { SettingChange } from "./change-log.js";
 import { obstaclesInCluster, type Change, type Examined } from "./configuration-change.js";
 import type { GroupChange } from "./group-changes.js";
 import { maskedChange } from "./masked-change.js";
 
-export function planOf(examined: Examined, running: ClusterModel, handle: ClusterHandle): PlanDocument {
+/** `isForAll`: `apply` can bring the file to all nodes, so a change that needs new daemons is no obstacle. */
+export function planOf(
+  examined: Examined,
+  running: ClusterModel,
+  handle: ClusterHandle,
+  isForAll: boolean,
+): PlanDocument {
   const { settingsPath, problems, change } = examined;
   const common = {
     schemaVersion: 1,
@@ -21,13 +28,15 @@ export function planOf(examined: Examined, running: ClusterModel, handle: Cluste
   return {
     ...common,
     policy: change.next.model.providers.policy,
-    needsRestart: [...change.needsRestart, ...obstaclesInCluster(examined, running, handle)].map(
-      (problem) => ({
-        ...problem,
-      }),
-    ),
+    needsRestart: [
+      ...(isForAll ? change.refusals : change.needsRestart),
+      ...change.blockers,
+      ...obstaclesInCluster(examined, running, handle),
+    ].map((problem) => ({
+      ...problem,
+    })),
     steps,
-    differences: differencesOf(examined, change, steps),
+    differences: differencesOf(examined, change, steps, isForAll),
     quiet: [
       ...change.groups
         .filter(({ stops, starts }) => stops.length + starts.length === 0)
@@ -39,11 +48,18 @@ export function planOf(examined: Examined, running: ClusterModel, handle: Cluste
 
 export const REPLACES = "one daemon after the other is replaced; the groups keep running";
 
+/** The `overrides` of another node may need a new daemon there. */
+export const isOfStart = (
+  { path: [key = "", file = ""] }: SettingChange,
+  startKeys: readonly string[],
+): boolean => key === "overrides" || startKeys.includes(key === "file" ? file : key);
+
 /** Each setting that differs, with what the steps that it may cause mean for clients. */
 function differencesOf(
   { settings = [] }: Examined,
-  { next, groups, needsRestart }: Change,
+  { next, groups, needsRestart, startKeys }: Change,
   steps: readonly PlanStep[],
+  isForAll: boolean,
 ): NonNullable<PlanDocument["differences"]> {
   const costs = new Map(groups.map(({ group, why }) => [group, `nothing restarts (${why})`]));
   const byGroup = groupBy(steps, ({ group = "" }) => group);
@@ -62,6 +78,8 @@ function differencesOf(
     return ["nodes", "constraints", "defaults"].includes(key) ? moved : [];
   };
   return settings.map((one) => {
+    if (isForAll && isOfStart(one, startKeys)) return { ...maskedChange(one), cost: REPLACES };
+    if (one.path[0] === "file") return { ...one, cost: "it is copied; nothing restarts" };
     const isAddress = one.path[0] === "nodes" && one.path[2]?.startsWith("address") === true;
     const otherwise = isAddress
       ? `${one.path[1]} hears its peers only there, and only a replicated database restarts`

@@ -2,11 +2,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { EMPTY_RECORD } from "@systole/core/ports";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { recordingLogger } from "../../testkit/recording-logger.js";
 import { sampleStatus } from "../../testkit/sample-status.js";
-import { makeWholeDirectory, runningIn, seedMachine } from "../../testkit/seed-files.js";
+import { makeWholeDirectory, runningIn, seedMachine, makeHaDirectory } from "../../testkit/seed-files.js";
 import { stub } from "../../testkit/stub.js";
 import { loadConfig } from "../config/load-config.js";
 import { isGood } from "../config/read-config.js";
@@ -14,7 +14,6 @@ import type { ClusterHandle } from "../control/cluster-handle.js";
 import { NewcomerFile } from "./newcomer-file.js";
 import { Reloads } from "./reload.js";
 import { Rounds } from "../peers/rounds.js";
-import type { DaemonContext } from "../peers/service.js";
 import { background } from "../../kit/time.js";
 import type { DaemonServices } from "../peers/daemon-services.js";
 
@@ -26,12 +25,16 @@ groups:
   web: { resources: [10.10.180.220/24/eth0] }
 `;
 
-/** A daemon that runs with `FILE`, which all nodes share, and whose file is then edited. */
-function edited(name: string, text: string): ReturnType<Reloads["requests"]> {
-  const made = makeWholeDirectory(FILE);
+/** A daemon that runs with `FILE`, and whose file is then edited. */
+function edited(
+  name: string,
+  text: string,
+  made = makeWholeDirectory(FILE),
+): ReturnType<Reloads["requests"]> {
   const loaded = loadConfig(machine, { haDirectory: made.path, node: "master", facts: seedMachine() });
   if (!isGood(loaded)) throw new Error("the configuration has errors");
-  let current = sampleStatus();
+  const current = { ...sampleStatus(), policy: { ...sampleStatus().policy, record: EMPTY_RECORD } };
+  const ended = Promise.withResolvers<{ exitCode: number; reason: string }>();
   const cluster = stub<ClusterHandle>({
     status: () => current,
     access: { watch: () => () => undefined, send: () => undefined },
@@ -46,18 +49,26 @@ function edited(name: string, text: string): ReturnType<Reloads["requests"]> {
     changeKeys: async () => ({ ok: true, reason: "done" }),
     preview: () => undefined,
     reconfigure: async () => undefined,
-    done: new Promise(() => undefined),
+    done: ended.promise,
   });
   const rounds = new Rounds(background(machine.clock), 500);
-  const context = stub<DaemonContext>({ parts: { get: () => rounds } as never });
-  const requests = new Reloads(machine, recordingLogger(), loaded, runningIn(made.path)).requests(
+  const directories = { ha: made.path, state: made.path, run: made.path };
+  const [log, configuration] = [recordingLogger(), runningIn(made.path)];
+  const context = {
+    machine,
+    handle: cluster,
+    log,
+    directories,
+    model: () => configuration.model,
+    parts: { get: () => rounds },
+  } as never;
+  const requests = new Reloads(machine, log, loaded, configuration).requests(
     cluster,
     new NewcomerFile(machine.files, "/nonexistent"),
     made.path,
-    () => stub<DaemonServices>({ prepare: async () => undefined, context }),
+    () => stub<DaemonServices>({ context }),
   );
-  const record = { ...EMPTY_RECORD, configuration: FILE };
-  current = { ...current, policy: { ...current.policy, record } };
+  onTestFinished(() => ended.resolve({ exitCode: 0, reason: "" }));
   writeFileSync(join(made.path, name), text);
   return requests;
 }
@@ -66,10 +77,9 @@ it.each([
   ["logging: { file: /var/log/systole.log }", ":7: logging has changed"],
   ["security: { insecure: true }", ":7: security.insecure has changed"],
   ["timings: { deadtime: 9s }", ":7: timings.deadtime changed"],
-])("refuses %s, and names the key", async (line, words) => {
-  const { apply, reload } = edited("systole.yaml", `${FILE}${line}\n`);
+])("does not reload %s, and names the key", async (line, words) => {
+  const { reload } = edited("systole.yaml", `${FILE}${line}\n`);
   const refusal = { ok: false, reason: expect.stringContaining(words) };
-  expect(await apply(undefined, new AbortController().signal)).toEqual(refusal);
   expect(await reload()).toEqual(refusal);
 });
 
@@ -79,4 +89,19 @@ it("refuses to apply new keys until they are reloaded", async () => {
   expect((await apply(undefined, new AbortController().signal)).reason).toContain("systole keys reload");
   expect(await reload()).toEqual({ ok: true, reason: expect.stringContaining("signs frames with key") });
   expect((await plan(undefined)).needsRestart).toEqual([]);
+});
+
+it.each([
+  ["heartbeat's files", () => makeHaDirectory()],
+  [
+    "the home rule and crc",
+    () =>
+      makeWholeDirectory(
+        FILE.replace("policy: placement", "security: { insecure: true }").replace(/sha1.*/, "crc }"),
+      ),
+  ],
+])("accepts no configuration with %s, because peers must not run programs there", async (_what, make) => {
+  const { shared, apply } = edited("unused", "", make());
+  await expect(shared?.answer({ ask: "report" }, "cluster1")).rejects.toThrow("systole reload");
+  expect(await apply(undefined, new AbortController().signal)).toMatchObject({ ok: false });
 });

@@ -1,79 +1,59 @@
 // Handles SIGHUP, and the requests that concern the configuration of a running daemon, such as `systole plan`, `apply` and `reload`.
-import { namesOfMembers } from "@systole/core";
+import type { Answer, ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import { type Logger } from "@systole/core/ports";
+import { Logger } from "@systole/core/ports";
+import * as v from "valibot";
 import type { Machine } from "../../kit/machine.js";
-import { randomUuid } from "../../kit/random.js";
-import { timeLimit, pause, waitFor } from "../../kit/time.js";
+import { waitFor } from "../../kit/time.js";
 import type { GivenFile } from "../config/config-file.js";
-import { errorsAmong, Problems, WHOLE_FILE } from "../config/problem.js";
+import { Problems, WHOLE_FILE, errorsAmong, sentenceOf } from "../config/problem.js";
 import type { GoodConfig } from "../config/read-config.js";
-import type {
-  Answer,
-  ClusterHandle,
-  DaemonRequests,
-  Restart,
-  ApplyHow,
-  Amendment,
-} from "../control/cluster-handle.js";
+import type { ApplyHow, ClusterHandle, DaemonRequests, Restart } from "../control/cluster-handle.js";
+import { DaemonServices } from "../peers/daemon-services.js";
 import { roundsOf } from "../peers/rounds.js";
-import type { NewcomerFile } from "./newcomer-file.js";
-import type { DaemonServices } from "../peers/daemon-services.js";
-import { Agreement } from "./agree-on-configuration.js";
-import { type SettingChange, reversed } from "./change-log.js";
 import {
   BY_KEYS,
-  changesSomething,
   type Examined,
   type KeysRead,
+  changesSomething,
   nothingChanged,
 } from "./configuration-change.js";
-import { Deputy } from "./deputy.js";
 import { NodeEdits } from "./edit-nodes.js";
-import { type Accepted, mayPass } from "./joint-check.js";
 import { MemberKeys } from "./member-keys.js";
-import { decodeRecorded } from "./recorded-text.js";
-import type { KeyReload } from "./reload-keys.js";
-import { type Proposal, type RunningConfiguration } from "./running-configuration.js";
-import { type ChangeOnTrial, groupsAtRisk, Watches } from "./undo-change.js";
+import { NewcomerFile } from "./newcomer-file.js";
+import { Question } from "./questions.js";
+import { KeyReload } from "./reload-keys.js";
+import { recordedIn } from "./revision.js";
+import { RunningConfiguration } from "./running-configuration.js";
+import { SharedConfiguration } from "./shared-configuration.js";
+import type { StartingConfiguration } from "./starting-configuration.js";
 
-/** How often a node looks for keys and merges that it must record, and its pause after a merge was refused. */
+/** How often a node looks for keys that it must record. */
 const UPKEEP_MS = 1000;
-const REFUSED_MS = 15_000;
 /** A disk that takes longer to write keys does not hold up a change. */
 const DISK_MS = 5000;
-/** How long an undo waits for the cluster to come to rest. */
-const UNDO_MS = 150_000;
+/** An `apply` that follows its plan within this time uses the same examination. */
+const PLANNED_MS = 10_000;
 
-interface Parties {
-  readonly handle: ClusterHandle;
-  readonly agreement: Agreement;
-  readonly deputy: Deputy;
-}
-
-/** What an undo needs to know of a change. */
-interface Transition extends Pick<Proposal, "base" | "author"> {
-  /** The systole.yaml by which this node ran. */
-  readonly before: string;
-  /** The one that all nodes share with the change. */
-  readonly text: string | undefined;
-  readonly settings: readonly SettingChange[];
-}
+const IN_HA_CF =
+  "the configuration is in ha.cf, which the nodes cannot share; copy the files to every node, and run `systole reload` on each";
+const BY_CRC =
+  "anybody can forge frames with crc, so no configuration is accepted from other nodes; copy the files to every node, and run `systole reload` on each";
 
 export class Reloads {
   private keys: KeyReload | undefined;
-  private agreement: Agreement | undefined;
-  private readonly watches: Watches;
+  private shared: Promise<SharedConfiguration> | undefined;
+  private planned:
+    | { readonly key: string; readonly untilMs: number; readonly examined: Examined }
+    | undefined;
 
   /** `started`: the configuration that the daemon started with. */
   constructor(
     private readonly machine: Machine,
     private readonly log: Logger,
-    private readonly started: GoodConfig,
+    private readonly started: GoodConfig & Omit<StartingConfiguration, "loaded">,
     readonly configuration: RunningConfiguration,
-  ) {
-    this.watches = new Watches(machine.clock);
-  }
+  ) {}
 
   /** Reads the configuration and the keys again. Never rejects. A part with errors stays as it was, and the answer gives the reason. */
   async all(handle: ClusterHandle): Promise<Answer> {
@@ -98,14 +78,19 @@ export class Reloads {
     }
   }
 
+  /** Nodes that share their configuration change it only by `systole apply`. */
   private async reloadGroups(
     handle: ClusterHandle,
     reloadKeys: (examined: Examined) => Promise<void>,
   ): Promise<Answer> {
-    if (this.agreement?.agreed === undefined) return this.configuration.take(handle, reloadKeys);
+    if (!this.isShared(handle)) return this.configuration.take(handle, reloadKeys);
     const examined = await this.configuration.consider();
     await reloadKeys(examined);
-    return this.answerForShared(examined);
+    const { change, problems, settings = [] } = examined;
+    if (change === undefined) return this.configuration.kept(errorsAmong(problems));
+    if (settings.length === 0) return { ok: true, reason: nothingChanged(examined) };
+    this.log.warn("daemon.configuration.kept", { reason: NOT_AGREED });
+    return { ok: false, reason: NOT_AGREED };
   }
 
   /** Returns a function that tells whether frames with crc are accepted at the moment. */
@@ -114,28 +99,28 @@ export class Reloads {
     return () => keys.acceptsCrc;
   }
 
-  /** Leaves the groups to the next daemon, when no change is on trial any more. */
-  depart(handle: ClusterHandle, how: Restart): Promise<Answer> {
-    return this.watches.beforeRestart(async () => {
-      const reason = await this.obstacleToRestart(how.ignoresEdits).catch(errorText);
-      if (reason !== undefined) return { ok: false, reason };
-      await this.configuration.settled();
-      return handle.depart(how);
-    });
+  /** Leaves the groups to the next daemon. */
+  async depart(handle: ClusterHandle, how: Restart): Promise<Answer> {
+    if (how.isExamined === true) return handle.depart(how);
+    const reason = await this.obstacleToRestart(handle).catch(errorText);
+    if (reason !== undefined) return { ok: false, reason };
+    // The next daemon must find the groups that run.
+    await (await this.shared)?.follower.wake();
+    await this.configuration.withFiles(async () => undefined);
+    return handle.depart(how);
   }
 
-  private beforeStop(handle: ClusterHandle): Promise<void> {
-    return this.watches.beforeStop(() => handle.status().policy.trials !== undefined);
-  }
-
-  /** Why a new daemon with the present files could not adopt the running groups. Undefined: it could. */
-  private async obstacleToRestart(ignoresEdits = false): Promise<string | undefined> {
-    const { change } = await this.configuration.consider();
+  /** Why the installed program could not adopt the running groups. Undefined: it could. */
+  private async obstacleToRestart(handle: ClusterHandle): Promise<string | undefined> {
+    const { configuration } = this;
+    const revision = { text: configuration.text ?? "", files: configuration.sharedFiles };
+    const { change, problems } = await configuration.consider(
+      undefined,
+      this.isShared(handle) ? { revision } : {},
+    );
     if (change === undefined)
-      return "the configuration has errors, so a new daemon would not start with it; `systole check` shows them";
-    // A daemon starts with the agreed groups, whatever its file has.
-    const isIgnored = ignoresEdits && this.configuration.agreed !== undefined;
-    return changesSomething(change) && !isIgnored ? UNAPPLIED : undefined;
+      return `a new daemon would not start, because the configuration has errors: ${errorsAmong(problems).map(sentenceOf)[0]}`;
+    return changesSomething(change) && !this.isShared(handle) ? UNAPPLIED : undefined;
   }
 
   /** The operations of the control socket that concern the configuration. */
@@ -145,52 +130,70 @@ export class Reloads {
     stateDirectory: string,
     services: () => DaemonServices,
   ): Omit<DaemonRequests, "restart"> {
-    const { configuration, log } = this;
-    const keys = new MemberKeys(this.machine, {
+    const { machine, configuration, log } = this;
+    const keys = new MemberKeys(machine, { handle, model: () => configuration.model, stateDirectory, log });
+    const ended = new AbortController();
+    void Promise.allSettled([handle.done]).then(() => ended.abort());
+    const shared = async (): Promise<SharedConfiguration> => {
+      const refusal = this.refusal();
+      if (refusal !== undefined) throw new Error(refusal);
+      return (this.shared ??= import("./shared-configuration.js").then(({ SharedConfiguration: Shared }) => {
+        const beforeFetching = (): Promise<void> =>
+          waitFor(machine.clock, keys.follow(), { limitMs: DISK_MS });
+        void this.upkeep(handle, nodes, keys, services(), ended.signal);
+        return new Shared(
+          { ...services().context, configuration, signal: ended.signal, beforeFetching },
+          this.started,
+        );
+      }));
+    };
+    const nodes = new NodeEdits(machine.clock, {
       handle,
-      model: () => configuration.model,
-      stateDirectory,
+      configuration,
       log,
+      newcomer,
+      shared,
+      whyUnshareable: () => this.refusal(),
+      isShared: () => this.isShared(handle),
     });
-    const deputy = new Deputy(this.machine.clock, handle);
-    const agreement = this.agreementOf(handle, keys, deputy, services);
-    const nodes = new NodeEdits(this.machine.clock, { handle, configuration, agreement, log, newcomer });
-    this.agreement = agreement;
-    handle.beforeMoves.add(async ({ kind }) => (kind === "stop" ? this.beforeStop(handle) : undefined));
-    if (agreement.isPossible) void this.upkeep(handle, agreement, nodes, keys, services);
+    const follow = (): void => {
+      const encoded = handle.status().policy.record?.configuration;
+      if (this.refusal() === undefined) void shared();
+      // This node keeps its own configuration. Its engine starts no group before it has an answer.
+      else if (encoded !== undefined) void configuration.confirm(handle, encoded);
+    };
+    handle.onRecord(follow);
+    follow();
     return {
-      acceptsApply: () => agreement.isPossible,
+      acceptsApply: () => this.refusal() === undefined,
       shared: {
         text: () => configuration.text,
-        unapplied: () => configuration.unapplied(),
-        failure: () => agreement.follower.failure?.reason,
-        merged: async (file) =>
-          (await configuration.consider(file, { onConflict: "overwrite" })).change?.next.systoleYamlText,
-        followed: async () => void (await Promise.all([keys.follow(), agreement.caughtUp()])),
+        answer: async (question, from) => (await shared()).answer(question as Question, from),
+        edited: async () => (await (await shared()).inUse()).edited,
+        followed: async () =>
+          void (await Promise.all([keys.follow(), (await this.shared)?.follower.report()])),
       },
-      plan: async (systoleYaml, overwrite) => {
+      plan: async (systoleYaml, how = {}) => {
         const { planOf } = await import("./plan-document.js");
-        return planOf(
-          await this.withPendingKeys(handle, systoleYaml, { overwrite }),
-          configuration.model,
-          handle,
-        );
+        const examined = await this.examine(handle, systoleYaml, how);
+        this.planned = {
+          key: this.keyOf(systoleYaml, how),
+          untilMs: machine.clock.nowMs() + PLANNED_MS,
+          examined,
+        };
+        return planOf(examined, configuration.written, handle, this.refusal() === undefined);
       },
       apply: async (systoleYaml, signal, how = {}) => {
-        const proposal = await this.withPendingKeys(
-          handle,
-          systoleYaml,
-          { ...how, isShared: agreement.isPossible },
-          how,
-        );
-        configuration.propose(proposal);
-        const { overwrite, undo, force, author } = how;
-        return this.applyOnTrial(
-          { handle, agreement, deputy },
-          { ...proposal, overwrite, undo, force, author },
-          how.settings ?? [],
-          signal,
-        );
+        const reason = this.refusal();
+        if (reason !== undefined) return { ok: false, reason };
+        if (how.local === true) return (await shared()).load(await configuration.consider(systoleYaml), how);
+        const examine = async (): Promise<Examined> => {
+          const { key, untilMs = 0, examined } = this.planned ?? {};
+          this.planned = undefined;
+          const isPlanned = key === this.keyOf(systoleYaml, how) && machine.clock.nowMs() < untilMs;
+          return (isPlanned ? examined : undefined) ?? this.examine(handle, systoleYaml, how);
+        };
+        return (await shared()).proposer.propose(examine, how, signal);
       },
       editNodes: (edit, signal) => nodes.edit(edit, signal),
       editFile: (edit, options) => configuration.editFile(edit, options),
@@ -199,115 +202,30 @@ export class Reloads {
     };
   }
 
-  private agreementOf(
-    handle: ClusterHandle,
-    keys: MemberKeys,
-    deputy: Deputy,
-    services: () => DaemonServices,
-  ): Agreement {
-    const { configuration, log } = this;
-    const beforeFollowing = async (text: string): Promise<void> => {
-      await waitFor(this.machine.clock, keys.follow(), { limitMs: DISK_MS });
-      await services().prepare(text, text === configuration.agreed ? "same" : "new");
-    };
-
-    const agreement: Agreement = new Agreement(this.machine, {
-      handle,
-      configuration,
-      log,
-      beforeFollowing,
-      repair: (text) => services().prepare(text, "refused"),
-      askState: (node, timeoutMs) => services().context.call(node, "configuration", {}, { timeoutMs }),
-      isTrying: (text) => deputy.isTrying(text),
-      accepted: (accepted) => this.standBy({ handle, agreement, deputy }, accepted),
-    });
-    return agreement;
+  /** A configuration names programs that run as root. The key in heartbeat's files never allowed a peer that, and crc is no key. */
+  private refusal(): string | undefined {
+    const { isWhole, model } = this.configuration;
+    if (!isWhole) return IN_HA_CF;
+    return model.placement === undefined && hasCrcKey(model) ? BY_CRC : undefined;
   }
 
-  /** A change of the members is never undone, because a node that was deleted has to join again. */
-  private async applyOnTrial(
-    { handle, agreement, deputy }: Parties,
-    proposal: Proposal,
-    settings: readonly SettingChange[],
-    signal: AbortSignal,
-  ): Promise<Answer> {
-    const { text: before, model } = this.configuration;
-    const { change, recorded, base, undo: mayUndo = true, author } = proposal;
-    if (
-      before === undefined ||
-      change === undefined ||
-      namesOfMembers(change.next.model).join() !== namesOfMembers(model).join()
-    )
-      return agreement.apply(proposal, signal);
-    const groups = groupsAtRisk(model, change);
-    // New daemons are the work of a job, which another node continues.
-    const trial =
-      mayUndo && settings.length === 0 ? { id: randomUuid(this.machine.system), groups } : undefined;
-    const text = recorded?.text ?? change.next.systoleYamlText;
-    const watch = this.watchOf(handle, agreement, { before, base, text, settings, author });
-    const apply = (until: AbortSignal): Promise<Answer> => agreement.apply({ ...proposal, trial }, until);
-    const undo = mayUndo ? watch.undo : undefined;
-    const run = (): Promise<Answer> => this.watches.applyOrUndo({ ...watch, apply, groups, undo }, signal);
-    const answer = await (trial === undefined ? run() : deputy.during(trial.id, run));
-    // A peer may report the failure first. The operator's correction must begin with a file that has the change.
-    if (!mayUndo && !signal.aborted) await agreement.caughtUp();
-    return answer;
+  private isShared(handle: ClusterHandle): boolean {
+    return this.refusal() === undefined && (this.started.stored ?? recordedIn(handle.status())) !== undefined;
   }
 
-  private standBy({ handle, agreement, deputy }: Parties, accepted: Accepted): void {
-    const { trial, text, author, by } = accepted;
-    const { text: before, model } = this.configuration;
-    deputy.forgetUnrecorded();
-    if (trial === undefined || before === undefined || by === model.self) return;
-    const base = agreement.follower.recorded()?.text ?? "";
-    const watch = this.watchOf(handle, agreement, { before, base, text, settings: [], author });
-    deputy
-      .standBy(trial.id, accepted, { ...watch, groups: trial.groups })
-      .catch((error: unknown) =>
-        this.log.error("daemon.service.failed", { service: "undo", reason: errorText(error) }),
-      );
+  private keyOf(systoleYaml: GivenFile | undefined, { overwrite, base }: ApplyHow): string {
+    const { revision, text } = this.configuration;
+    return JSON.stringify([systoleYaml, overwrite, base, revision?.id, text]);
   }
 
-  private watchOf(
-    handle: ClusterHandle,
-    agreement: Agreement,
-    { before, base, text, settings, author }: Transition,
-  ): Omit<ChangeOnTrial, "apply"> {
-    const { configuration } = this;
-    const { path, model } = configuration;
-    const isInForce = (): boolean => agreement.agreed === text;
-    const undo = async (why: string): Promise<Answer> => {
-      this.log.warn("daemon.configuration.undone", { reason: why });
-      const limit = timeLimit(this.machine.clock, UNDO_MS);
-      for (;;) {
-        const former = await this.withPendingKeys(
-          handle,
-          { path: `${path}.former`, text: before },
-          { overwrite: true, isUndo: true, isShared: true },
-          { settings: reversed(settings), files: decodeRecorded(base).digests?.files },
-        );
-        configuration.propose(former);
-        const answer = await agreement.apply({ ...former, overwrite: true, force: true, author }, limit);
-        if (!mayPass(answer) || limit.aborted) return answer;
-        await pause(this.machine.clock, UPKEEP_MS);
-        if (!isInForce()) return answer;
-      }
-    };
-    const unusable = (): Promise<string> => agreement.failuresAmong(model.nodes);
-    return { view: () => handle.status().policy, isInForce, unusable, undo };
-  }
-
-  /** Keeps this node and the cluster record in step, until the node has left. */
+  /** Keeps the members and keys of this node in step with the cluster record, until the node has left. */
   private async upkeep(
     handle: ClusterHandle,
-    agreement: Agreement,
     nodes: NodeEdits,
     keys: MemberKeys,
-    services: () => DaemonServices,
+    { context }: DaemonServices,
+    signal: AbortSignal,
   ): Promise<void> {
-    const ended = new AbortController();
-    const { signal } = ended;
-    void Promise.allSettled([handle.done]).then(() => ended.abort());
     const follow = (): void => {
       nodes.followRecord();
       void keys.follow();
@@ -316,42 +234,25 @@ export class Reloads {
     while (!signal.aborted) {
       follow();
       await keys.record(signal);
-      const { ok = true, reason } =
-        (await agreement
-          .recordUnited(signal)
-          .catch((error: unknown) => ({ ok: false, reason: errorText(error) }))) ?? {};
-      if (!ok) this.log.warn("daemon.configuration.not-merged", { reason });
-      await roundsOf(services().context).pause(ok ? UPKEEP_MS : REFUSED_MS, signal, ok);
+      await roundsOf(context).pause(UPKEEP_MS, signal, true);
     }
   }
 
-  /** Examines a configuration, and adds its keys that the daemon does not use yet. `reload` takes them over, but `apply` does not. */
-  private async withPendingKeys(
+  /** Examines an operator's file, and adds its keys that the daemon does not use yet. `reload` takes them over, but `apply` does not. */
+  private async examine(
     handle: ClusterHandle,
     systoleYaml: GivenFile | undefined,
-    {
-      overwrite = false,
-      isUndo = false,
-      isShared = this.agreement?.agreed !== undefined,
-    }: ApplyHow & { isUndo?: boolean; isShared?: boolean } = {},
-    amendment?: Amendment,
-  ): Promise<Proposal> {
-    await this.agreement?.caughtUp();
-    const examined = await this.configuration.consider(systoleYaml, {
-      onConflict: overwrite ? "overwrite" : "refuse",
-      ...(isUndo && { isUndo }),
-      amendment: amendment && { settings: amendment.settings, files: amendment.files },
-    });
+    how: ApplyHow,
+  ): Promise<Examined> {
+    const history = await (await this.shared)?.historyFor(how);
+    const examined = await this.configuration.consider(systoleYaml, { history });
     const { change, settingsPath } = examined;
     const pending = (await this.keyReload()).pending(handle, examined.keys);
     if (change === undefined || pending === undefined) return examined;
-    if (change.next.model.placement === undefined && !isShared) {
-      const rules = change.rules === undefined ? pending : `${change.rules}; ${pending}`;
-      return { ...examined, change: { ...change, rules } };
-    }
     const refused = new Problems(settingsPath);
     refused.error(WHOLE_FILE, "yaml.contradiction", `${pending}, ${NOT_BY_APPLY}`);
-    return { ...examined, change: { ...change, needsRestart: [...change.needsRestart, ...refused.found] } };
+    const rules = change.rules === undefined ? pending : `${change.rules}; ${pending}`;
+    return { ...examined, change: { ...change, rules, refusals: [...change.refusals, ...refused.found] } };
   }
 
   private async reloadKeys(handle: ClusterHandle, read: KeysRead): Promise<Answer> {
@@ -360,23 +261,24 @@ export class Reloads {
     if (answer.ok)
       this.configuration
         .keysReloaded()
-        .catch((error: unknown) => this.log.error("state.write-failed", { name: "configurations", error }));
+        .catch((error: unknown) =>
+          this.log.error("state.write-failed", { name: "systole.yaml.agreed", error }),
+        );
     return answer;
   }
 
   private async keyReload(): Promise<KeyReload> {
-    const { KeyReload: Keys } = await import("./reload-keys.js");
-    return (this.keys ??= new Keys(this.log, this.started));
+    const { KeyReload: Reload } = await import("./reload-keys.js");
+    return (this.keys ??= new Reload(this.log, this.started));
   }
+}
 
-  /** Nodes that share their configuration change it only by `systole apply`. */
-  private answerForShared({ change, problems }: Examined): Answer {
-    const errors = change?.needsRestart ?? errorsAmong(problems);
-    if (errors.length > 0) return this.configuration.kept(errors);
-    if (!changesSomething(change)) return { ok: true, reason: nothingChanged({ problems }) };
-    this.log.warn("daemon.configuration.kept", { reason: NOT_AGREED });
-    return { ok: false, reason: NOT_AGREED };
-  }
+const Crc = v.object({ method: v.literal("crc") });
+const Keys = v.object({ keys: v.array(v.unknown()) });
+
+function hasCrcKey({ plugins }: ClusterModel): boolean {
+  const signing = plugins.find(({ use }) => use === "auth-classic")?.with;
+  return v.is(Keys, signing) && signing.keys.some((key) => v.is(Crc, key));
 }
 
 const UNAPPLIED =

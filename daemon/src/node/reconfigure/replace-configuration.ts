@@ -11,14 +11,16 @@ import {
 import { isUtf8 } from "node:buffer";
 import { dirname } from "node:path";
 import { normalized, withLineEndsOf } from "../../kit/line-ends.js";
-import type { Examined } from "./configuration-change.js";
+import { hasNewSecret } from "../config/systole-yaml/reader.js";
+import { MAX_PARSED_CHARACTERS } from "./start-settings.js";
 
-/** What the caller knows of the texts. Parsing a long one here would delay the daemon's status messages. A text of which it knows nothing is kept private. */
-type Known = Pick<Examined, "isEdited" | "hadSecret" | "addsSecret">;
+/** A long text is not parsed here, which would delay the daemon's status messages. It is kept private. */
+const addsSecret = (before: string, after: string): boolean =>
+  after.length > MAX_PARSED_CHARACTERS || hasNewSecret(before, after);
 
 /**
  * Replaces a configuration file, and saves its former text as `PATH.former`. `before` is the text that the daemon has used so far; it is saved if the
- * file already has the new text, or `isEdited`. Returns the path of the saved text, or undefined if nothing has changed. False: somebody has edited
+ * file already has the new text. Returns the path of the saved text, or undefined if nothing has changed. False: somebody has edited
  * the file meanwhile, so it stays. Throws errors of the file system, and for a file that is not UTF-8.
  */
 export async function replaceConfiguration(
@@ -26,20 +28,19 @@ export async function replaceConfiguration(
   path: string,
   text: string,
   before: string,
-  { isEdited = false, hadSecret = true, addsSecret = true }: Known = {},
 ): Promise<string | false | undefined> {
   const { info, text: found } = await present(files, path);
   const isWritten = normalized(found) === normalized(text);
-  const former = isWritten || isEdited ? before : found;
+  const former = isWritten ? before : found;
   if (normalized(former) === normalized(text)) return undefined;
   const backup = `${path}.former`;
   if (former !== "") {
-    const { mode, owner } = accessFor(info, hadSecret);
+    const { mode, owner } = accessFor(info, addsSecret("", former));
     await files.replace(backup, former, { mode: mode & 0o707 });
     // Only root can give a file away.
     await files.change(backup, { owner, mode }).catch(() => undefined);
   }
-  return (isWritten || (await writeConfiguration(files, path, text, found, addsSecret))) && backup;
+  return (isWritten || (await writeConfiguration(files, path, text, found))) && backup;
 }
 
 /** False: the file no longer has the text `found`, so it stays. */
@@ -48,11 +49,10 @@ export async function writeConfiguration(
   path: string,
   text: string,
   found: string,
-  addsSecret: boolean,
 ): Promise<boolean> {
   const { info } = await present(files, path);
   const content = Buffer.from(withLineEndsOf(found || text, text));
-  const access = accessFor(info, addsSecret);
+  const access = accessFor(info, addsSecret(found, text));
   const isUntouched = async (): Promise<boolean> => (await present(files, path)).text === found;
   const replace = async (target: string): Promise<boolean> => {
     try {

@@ -1,8 +1,5 @@
 // Tests which changes of the configuration a running daemon applies, and what they restart.
-import { chmodSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { PassThrough } from "node:stream";
-import { replaceFile } from "@systole/core/files";
+import { chmodSync, statSync } from "node:fs";
 import { loggerOf } from "@systole/core/ports";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { Parser } from "yaml";
@@ -13,7 +10,9 @@ import { stub } from "../../testkit/stub.js";
 import { readYaml } from "../config/systole-yaml/reader.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import { examine } from "./examine.js";
+import { replaceConfiguration } from "./replace-configuration.js";
 import type { RunningConfiguration } from "./running-configuration.js";
+import { fingerprintOf } from "./start-settings.js";
 
 const FILE = `nodes: { master: {}, cluster1: {} }
 media: [{ broadcast: { interface: eth0 } }]
@@ -151,8 +150,8 @@ describe("a file that every user can read", () => {
       chmodSync(running.path, 0o644);
     });
 
-    it("by an agreement", async () => {
-      expect(await running.follow(cluster, text)).toMatchObject({ ok: true });
+    it("by a revision", async () => {
+      await replaceConfiguration(machine.files, running.path, text, before);
       expect([modeOf(""), modeOf(".former")]).toEqual([mode, formerMode]);
     });
 
@@ -184,35 +183,8 @@ it("leaves the parsing of a long agreed text to the process that examines it", a
     return examined;
   });
   const text = `${FILE.replace("drain: 5s", "drain: 4s")}${"#".repeat(40_000)}\n`;
-  await running.follow(cluster, text);
-  expect([readFileSync(running.path, "utf8"), await running.unapplied()]).toEqual([text, undefined]);
+  const answer = await running.adopt(cluster, { id: "2", text, files: {} }, { isWanted: () => true });
+  expect([answer.ok, running.text, fingerprintOf(text)]).toEqual([true, text, expect.any(String)]);
+  expect(await running.differences(FILE, text)).toHaveLength(1);
   expect(parse).toHaveBeenCalledTimes(0);
-});
-
-describe("while the write of a file hangs", () => {
-  const withDrain = (seconds: number) => FILE.replace("drain: 5s", `drain: ${seconds}s`);
-  const read = (name: string) => readFileSync(join(made.path, name), "utf8");
-
-  it.each(["systole.yaml.former", "systole.yaml.agreed", "quorum.agreed", "configurations"])(
-    "(%s), further changes are checked and used, and the files get the last one",
-    async (name) => {
-      // Writes of one path take turns, and this one lasts until its stream ends.
-      const [path, stream] = [join(made.path, name), new PassThrough()];
-      const blocked = replaceFile(path, stream as never, { mode: 0o600 });
-      onTestFinished(() => void stream.end());
-      const followed = [];
-      for (const text of [6, 7, 8].map(withDrain)) {
-        expect((await running.check(text)).problems).toEqual([]);
-        followed.push(running.follow(cluster, text));
-        await expect.poll(() => running.agreed).toBe(text);
-      }
-      stream.end(FILE);
-      await blocked;
-      expect(await Promise.all(followed)).toMatchObject([{ ok: true }, { ok: true }, { ok: true }]);
-      await running.settled();
-      expect([read("systole.yaml"), read("systole.yaml.agreed")]).toEqual([withDrain(8), withDrain(8)]);
-      expect(JSON.parse(read("configurations")).versions).toHaveLength(4);
-      expect(await running.unapplied()).toBeUndefined();
-    },
-  );
 });

@@ -1,88 +1,80 @@
 // The configuration that this daemon uses, and its replacement while the daemon runs: completely, or not at all.
 // Changes and writes take turns separately, and no change waits for a write. So a disk that hangs delays only this node's files.
 import { resolve } from "node:path";
-import { type ClusterModel, firstOnes, isSameData } from "@systole/core";
-import { errorText, errnoOf } from "@systole/core/errors";
-import { type Logger, Mutex } from "@systole/core/ports";
+import type { Answer, ClusterModel } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import { Logger, Mutex } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
-import { waitFor, after, background } from "../../kit/time.js";
-import { readConfigFile, type GivenFile } from "../config/config-file.js";
-import { errorsAmong, sentenceOf, type Problem } from "../config/problem.js";
-import type { Answer, ClusterHandle, ApplyHow, Amendment } from "../control/cluster-handle.js";
-import { logChanges, type Origin } from "./change-log.js";
+import { type GivenFile, readConfigFile } from "../config/config-file.js";
+import { type Problem, errorsAmong, sentenceOf } from "../config/problem.js";
+import type { ClusterHandle } from "../control/cluster-handle.js";
+import { SettingChange } from "./change-log.js";
 import {
+  type Change,
+  type ExamineRequest,
+  type Examined,
+  type Running,
   changesSomething,
   continued,
   mediaRenewal,
-  obstaclesInCluster,
-  withMediaOf,
-  type Examined,
-  type ExamineRequest,
-  type Running,
   nothingChanged,
+  obstaclesInCluster,
   summaryOf,
+  withGroupsOf,
+  withMediaOf,
 } from "./configuration-change.js";
 import { withoutRemadeGroups } from "./group-changes.js";
-import { agreedPath, type Lineage, quorumPath, type Version, withVersion, writeLineage } from "./lineage.js";
-import { decodeRecorded } from "./recorded-text.js";
-import { replaceConfiguration, writeConfiguration } from "./replace-configuration.js";
+import { pluginChanges } from "./plugin-changes.js";
+import { Own } from "./questions.js";
+import { Revision } from "./revision.js";
+import { type Digests, SecretFiles, sharedAmong, startFilesOf } from "./secret-files.js";
 
 interface RunningConfigurationInit {
   readonly options: ExamineRequest["options"];
   readonly running: Running;
-  readonly stateDirectory: string;
-  readonly lineage?: Lineage | undefined;
-  readonly ignoresFile?: boolean | undefined;
+  /** The one that `running` has. Absent: the daemon has started with its files. */
+  readonly revision?: Revision | undefined;
+  /** Absent: the daemon has started with heartbeat's files, and reads all secret files directly. */
+  readonly secrets?: SecretFiles | undefined;
   readonly examine: (request: ExamineRequest) => Promise<Examined>;
   readonly log: Logger;
   /** Called after each replacement of the configuration. */
   readonly holds: (model: ClusterModel) => void;
 }
 
-/** The result of one node's check, in sentences. */
-export interface Checked {
-  /** Why the node cannot use the configuration. */
-  readonly problems: readonly string[];
-  /** What the operator should know if it is applied. */
-  readonly remark?: string | undefined;
+/** What a new daemon would run otherwise than this one. */
+export interface PendingRestart {
+  readonly changedKeys: string[];
+  readonly changedPlugins: string[];
+  readonly goneLinks: readonly string[];
+  /** The longer of the old and the new one. */
+  readonly keepaliveMs: number;
 }
 
-/** `base`: the text in the cluster record that this node followed when it was examined. Empty: none. */
-export type Proposal = Examined & Omit<ApplyHow, keyof Amendment> & { readonly base: string };
-
-/** A configuration that is in use, and not yet in this node's files. */
-interface PendingWrite {
-  readonly agreed: string;
-  readonly examined: Examined;
-  /** The systole.yaml that was in use, and the base of the lineage, when the examination began. */
-  readonly before: string;
-  readonly base: string | undefined;
-  readonly origin: Origin | undefined;
-}
-
-/** A longer file is not parsed in the daemon, which would delay its status messages. */
-const MAX_PARSED_CHARACTERS = 32_000;
-/** A command waits this long for this node's files, so that the operator's next edit begins with them. */
-const WRITE_MS = 10_000;
-/** The result of a check is used for so long. */
-const TRIED_MS = 60_000;
-const REWRITE_MS = 5000;
-const PASSING_ERRORS = ["ENOSPC", "EDQUOT", "EIO", "EMFILE", "ENFILE"];
+/** The result of an examination is used again for so long: that of a plan by its `apply`, and that of a check when the revision is recorded. */
+const EXAMINED_MS = 60_000;
 
 export class RunningConfiguration {
+  /** The revision that this daemon runs, apart from `pendingRestart`. Undefined: none, or only a part of one. */
+  revision: Revision | undefined;
+  pendingRestart: PendingRestart | undefined;
+  /** With the links to the secret files. */
+  model: ClusterModel;
+  /** Called while the files are held. */
+  keysChanged: (() => Promise<void>) | undefined;
+  /** Held while files are fetched from peers. */
+  readonly fetches = new Mutex();
   private running: Running;
-  /** The last configuration that another node asked this one to check. `tried`: the result, which holds while the daemon runs with `running`. */
-  private asked:
+  /** The text of the cluster record that the engine was last told. */
+  private confirmed: string | undefined;
+  private examined:
     | {
-        readonly text: string;
-        readonly origin: Origin | undefined;
-        tried?: { readonly running: Running; readonly examined: Examined; readonly untilMs: number };
+        readonly key: string;
+        readonly running: Running;
+        readonly untilMs: number;
+        readonly result: Promise<Examined>;
       }
     | undefined;
-  private recorded = "";
-  private lineage: Lineage | undefined;
-  /** The last text that an operator has applied on this node. */
-  private proposed: Omit<Version, "sinceMs"> | undefined;
   private readonly changes = new Mutex();
   private readonly writes = new Mutex();
 
@@ -91,12 +83,8 @@ export class RunningConfiguration {
     private readonly init: RunningConfigurationInit,
   ) {
     this.running = init.running;
-    this.lineage = init.lineage;
-  }
-
-  /** The agreed text by which this node runs. */
-  get agreed(): string | undefined {
-    return this.running.agreed;
+    this.revision = init.revision;
+    this.model = this.linked(init.running.model);
   }
 
   /** The systole.yaml by which this node runs. */
@@ -104,7 +92,8 @@ export class RunningConfiguration {
     return this.running.systoleYamlText;
   }
 
-  get model(): ClusterModel {
+  /** The model with the paths that the operator has written, as an examination has it. */
+  get written(): ClusterModel {
     return this.running.model;
   }
 
@@ -117,202 +106,154 @@ export class RunningConfiguration {
     return this.running.isWhole;
   }
 
-  /** Resolves when the changes that have begun are complete. The engine has a new configuration before `model` and the file do. */
-  settled(): Promise<void> {
-    return this.withFiles(async () => undefined);
+  get secrets(): SecretFiles | undefined {
+    return this.init.secrets;
+  }
+
+  /** The secret files whose contents this node has from its revision. */
+  get sharedFiles(): Digests {
+    return sharedAmong(this.revision?.files ?? {}, this.running.ownFiles);
   }
 
   /** Examines the files of this node, with another systole.yaml if one is given. Changes nothing. */
-  async consider(
+  consider(
     systoleYaml?: GivenFile,
-    {
-      amendment,
-      ...how
-    }: Omit<ExamineRequest, "options" | "running"> & { readonly amendment?: Amendment | undefined } = {},
-  ): Promise<Proposal> {
-    const { running, init, lineage, recorded: base } = this;
-    const given = {
-      ...(systoleYaml && { systoleYaml }),
-      ...(amendment && { toRecord: { ...amendment, encoded: base } }),
-    };
+    how: Omit<ExamineRequest, "options" | "running"> = {},
+  ): Promise<Examined> {
+    const { running, init } = this;
     const startedAtMs = this.machine.clock.wallMs() - this.machine.clock.nowMs();
-    return {
-      ...(await init.examine({ options: init.options, running, lineage, startedAtMs, ...how, ...given })),
-      base,
-    };
-  }
-
-  /** Remembers from which file a text comes, in case the nodes agree on it. */
-  propose({ change, recorded, settingsPath: path, wasMerged = false }: Examined): void {
-    // This node's own file gets the changes with which it was merged.
-    const source = { path, wasMerged: wasMerged && path !== this.path };
-    this.proposed = { text: recorded?.text ?? change?.next.systoleYamlText ?? "", source };
-  }
-
-  /** Which settings in this node's file were edited and are not in effect. A file that has caught up becomes the base of further edits. */
-  unapplied(): Promise<"shared" | "quorum" | undefined> {
-    return this.withFiles(async () => {
-      const { systoleYamlText: own = "", agreed } = this.running;
-      const { lineage } = this;
-      if (lineage === undefined || agreed === undefined) return undefined;
-      const text = await this.machine.files.read(this.path).then(
-        (bytes) => bytes.toString(),
-        () => own,
-      );
-      if (text.length > MAX_PARSED_CHARACTERS)
-        return text === own || text === lineage.base ? undefined : "shared";
-      const { isAgreedAlike, quorumIn, settingsOf } = await import("./edit-systole-yaml.js");
-      if (this.init.ignoresFile === true && !isSameData(settingsOf(text), settingsOf(own))) return "shared";
-      const isUpToDate = isAgreedAlike(this.machine.installation, text, own);
-      if (!isUpToDate && !isAgreedAlike(this.machine.installation, text, lineage.base ?? own))
-        return "shared";
-      if (isUpToDate && text !== lineage.base) {
-        this.rememberBase(text);
-        await this.saveLineage();
-      }
-      return text === own || isSameData(quorumIn(text), quorumIn(own)) ? undefined : "quorum";
+    return init.examine({
+      options: init.options,
+      running,
+      startedAtMs,
+      files: this.sharedFiles,
+      ...how,
+      ...(systoleYaml && { systoleYaml }),
     });
   }
 
-  /** Applies the configuration in the files, completely or not at all. Never rejects. `first` is called before, with the examined configuration. */
+  /** Lets `check` and `adopt` use the result for an operator's file, which is the stricter examination. */
+  remember(examined: Examined, files: Digests): void {
+    const { systoleYamlText: text = "" } = examined.change?.next ?? {};
+    this.remembering({ text, files }, async () => examined);
+  }
+
+  /** Examines a revision that is proposed for all nodes. Changes nothing. */
+  async check(revision: Revision, joining: string | undefined): Promise<Examined> {
+    await this.whileUnchanged(async () => undefined);
+    return (
+      this.remembered(revision) ??
+      this.remembering(revision, () => this.consider(undefined, { revision, isChecked: true, joining }))
+    );
+  }
+
+  /** The settings in which two texts differ. */
+  async differences(before: string, after: string): Promise<readonly SettingChange[]> {
+    const { changesBetween, MAX_PARSED_CHARACTERS } = await import("./start-settings.js");
+    if (Math.max(before.length, after.length) <= MAX_PARSED_CHARACTERS) return changesBetween(before, after);
+    const { options } = this.init;
+    const running = { ...this.running, systoleYamlText: before };
+    return (
+      (await this.init.examine({ options, running, revision: { text: after, files: {} }, isTolerant: true }))
+        .settings ?? []
+    );
+  }
+
+  /** For a node that shares no configuration: applies its files, completely or not at all. Never rejects. `first` is called before. */
   take(handle: ClusterHandle, first?: (examined: Examined) => Promise<void>): Promise<Answer> {
     return this.withFiles(() =>
       this.inTurn(async () => {
         const examined = await this.consider();
         await first?.(examined);
-        return this.goOn(handle, examined);
+        const { change, problems } = examined;
+        const errors = change
+          ? [
+              ...change.needsRestart,
+              ...change.blockers,
+              ...obstaclesInCluster(examined, this.written, handle),
+            ]
+          : errorsAmong(problems);
+        if (change === undefined || errors.length > 0) return this.kept(errors);
+        await this.use(handle, change, continued(change.next.model, this.written), {});
+        return {
+          ok: true,
+          reason: changesSomething(change)
+            ? summaryOf(change.groups) || `${change.rules}`
+            : nothingChanged(examined),
+        };
       }),
     );
   }
 
   /**
-   * Applies the systole.yaml on which all nodes have agreed, and writes it to this node's file, unless that has edits that were not applied. Keys,
-   * and settings that need a restart, stay as they are in this node's file. `mayStillHappen`: the check did not finish, so another may pass.
+   * Runs as much of a revision as a running daemon can, and notes the rest in `pendingRestart`. With `isTolerant` that is also without the resources
+   * which this machine lacks. `mayStillHappen`: the examination has not finished, so another may pass. Never rejects.
    */
-  async follow(
+  adopt(
     handle: ClusterHandle,
-    encoded: string,
-    rival?: ExamineRequest["rival"],
-  ): Promise<Answer & Pick<Examined, "united" | "recorded">> {
-    const { text } = decodeRecorded(encoded);
-    let written = Promise.resolve();
-    const followed = await this.inTurn(async () => {
-      const [before, base] = [this.text ?? "", this.lineage?.base];
-      const { origin, tried } = this.asked?.text === text ? this.asked : {};
-      const isTried =
-        rival === undefined && tried?.running === this.running && this.machine.clock.nowMs() < tried.untilMs;
-      const examined = isTried
-        ? tried.examined
-        : await this.examineAgreed(handle, encoded, rival).catch(errorText);
-      if (typeof examined === "string") return { ok: false, reason: examined, mayStillHappen: true };
-      const sinceMs = this.machine.clock.wallMs();
-      const answer = await this.goOn(handle, examined, encoded);
-      if (!answer.ok) return answer;
-      const { united, recorded, file, fileBefore, hasUnagreed } = examined;
-      const version = { text: united?.text ?? text, sinceMs };
-      this.rememberVersion(
-        { ...version, ...(this.proposed?.text === version.text && this.proposed) },
-        before,
-      );
-      [this.recorded, this.asked] = [encoded, this.asked?.text === text ? undefined : this.asked];
-      if (file !== undefined && file === fileBefore && hasUnagreed !== true) this.rememberBase(file);
-      written = this.writes.run(() => this.write({ agreed: version.text, examined, before, base, origin }));
-      return { ...answer, ...(united && recorded && { united, recorded }) };
-    });
-    await waitFor(this.machine.clock, written, { limitMs: WRITE_MS });
-    return followed;
-  }
-
-  /** Runs with as much of an agreed configuration as this machine allows. The files stay, because no daemon would start with it. */
-  followPartly(handle: ClusterHandle, encoded: string): Promise<Answer> {
+    revision: Revision,
+    how: { isWanted(): boolean; isTolerant?: boolean },
+  ): Promise<Answer> {
+    const { isTolerant = false } = how;
     return this.inTurn(async () => {
-      const examined = await this.consider(this.fileWith(decodeRecorded(encoded).text), {
-        isForAll: true,
-        isTolerant: true,
-      });
-      const answer = await this.goOn(handle, examined, encoded);
-      if (answer.ok) this.recorded = encoded;
-      return answer;
+      const examine = (): Promise<Examined> => this.consider(undefined, { revision, isTolerant });
+      let examined = await ((isTolerant ? undefined : this.remembered(revision)) ?? examine()).catch(
+        errorText,
+      );
+      if (typeof examined === "string") return { ok: false, reason: examined, mayStillHappen: true };
+      const between =
+        examined.change?.blockers[0] &&
+        withoutRemadeGroups(this.written, examined.change.next.model, handle.status());
+      if (between !== undefined) {
+        await this.reconfigure(handle, between);
+        [this.running, this.model] = [{ ...this.running, model: between }, this.linked(between)];
+        examined = await examine();
+      }
+      const { change, problems, settings = [] } = examined;
+      const errors = change?.blockers ?? errorsAmong(problems);
+      if (change === undefined || errors.length > 0) return this.kept(errors);
+      if (!how.isWanted()) return { ok: false, reason: "the record has changed meanwhile" };
+      const { next, mixing, startKeys: changedKeys } = change;
+      const model = mixing ? withGroupsOf(next.model, this.written) : continued(next.model, this.written);
+      const keepaliveMs = Math.max(next.model.timings.keepaliveMs, this.written.timings.keepaliveMs);
+      await this.use(handle, change, model, sharedAmong(revision.files, next.ownFiles));
+      this.revision = isTolerant ? undefined : revision;
+      const changedPlugins = settings.flatMap(pluginChanges).map(({ use }) => use);
+      this.pendingRestart = mixing && {
+        changedKeys,
+        changedPlugins,
+        goneLinks: mixing.goneLinks,
+        keepaliveMs,
+      };
+      return { ok: true, reason: "" };
     });
   }
 
-  /** Whether this node has taken part in the check of that text. */
-  wasAsked(text: string): boolean {
-    return this.asked?.text === text;
-  }
-
-  private async examineAgreed(
-    handle: ClusterHandle,
-    encoded: string,
-    rival: ExamineRequest["rival"],
-  ): Promise<Examined> {
-    const how = { isForAll: true, ...(rival && { rival, toRecord: { encoded } }) };
-    const examine = (): Promise<Examined> => this.consider(this.fileWith(decodeRecorded(encoded).text), how);
-    const examined = await examine();
-    const model =
-      examined.change?.needsRestart[0] &&
-      withoutRemadeGroups(this.model, examined.change.next.model, handle.status());
-    if (model === undefined) return examined;
-    await handle.reconfigure(withMediaOf(this.init.running.model, model));
-    this.running = { ...this.running, model };
-    return examine();
-  }
-
-  /** Tells the engine that the running configuration stands for that of the record. */
-  confirm(handle: ClusterHandle, encoded: string): Promise<void> {
-    return handle
-      .reconfigure(withMediaOf(this.init.running.model, this.model), encoded)
-      .catch((error: unknown) =>
-        this.init.log.error("daemon.configuration.kept", { reason: errorText(error) }),
-      );
-  }
-
-  /** Checks a configuration that is proposed for all nodes. `tryOut` returns further problems. Changes nothing. */
-  async check(
-    text: string,
-    joining?: string,
-    origin?: Origin,
-    tryOut?: (next: ClusterModel) => Promise<readonly string[]>,
-  ): Promise<Checked> {
-    await this.changesInUse();
-    const { running } = this;
-    const asked: typeof this.asked = (this.asked = { text, origin });
-    const examined = await this.consider(this.fileWith(text), { isForAll: true, wasAsked: true, joining });
-    const problems = (examined.change?.needsRestart ?? errorsAmong(examined.problems)).map(sentenceOf);
-    const next = examined.change?.next.model;
-    if (next && tryOut && problems.length === 0)
-      problems.push(...(await this.changes.run(() => tryOut(next))));
-    if (problems.length === 0)
-      asked.tried = { running, examined, untilMs: this.machine.clock.nowMs() + TRIED_MS };
-    if (examined.isReadOnly === true)
-      return { problems, remark: `${this.path} stays as it is, because it cannot be written` };
-    const missing = examined.problems.flatMap(({ code, message }) =>
-      code === "yaml.program-missing" ? message : [],
-    );
-    if (examined.hasUnagreed !== true)
-      return { problems, remark: firstOnes(missing).join("; ") || undefined };
-    const fate = examined.file === undefined ? "stays as it is" : "gets only the new list of nodes";
-    return { problems, remark: `${this.path} ${fate}, because it has edits that were not applied` };
+  /** Tells the engine that the running configuration stands for that of the record. Until then it starts no group. */
+  async confirm(handle: ClusterHandle, encoded: string): Promise<void> {
+    if (encoded === this.confirmed) return;
+    await this.inTurn(async () => {
+      await this.reconfigure(handle, this.written, encoded);
+      this.confirmed = encoded;
+      return { ok: true, reason: "" };
+    });
   }
 
   /**
    * Edits this node's systole.yaml, and returns whether it has changed. A missing file is the empty text. `isInEffect`: the daemon uses the edited
-   * setting without a restart, so later changes must start from a text that has it. Throws errors of `edit` and of the file system.
+   * keys without a restart. Throws errors of `edit` and of the file system.
    */
   editFile(edit: (text: string) => string, { isInEffect = false } = {}): Promise<boolean> {
     return this.withFiles(async () => {
       const [{ path }, { files }] = [this, this.machine];
-      const { hasNewSecret } = await import("../config/systole-yaml/reader.js");
       const file = readConfigFile(files, path);
       if (!file.ok && !file.missing) throw new Error(`${path} cannot be read: ${file.reason}`);
       const before = file.ok ? file.text : "";
       const text = edit(before);
       const isChanged = text !== before;
+      const { writeConfiguration } = await import("./replace-configuration.js");
       if (isChanged && text === "") await files.remove(path);
-      else if (
-        isChanged &&
-        !(await writeConfiguration(files, path, text, before, hasNewSecret(before, text)))
-      )
+      else if (isChanged && !(await writeConfiguration(files, path, text, before)))
         throw new Error(`${path} has changed meanwhile; try again`);
       if (isInEffect) await this.editRunning(edit);
       return isChanged;
@@ -323,32 +264,60 @@ export class RunningConfiguration {
   keysReloaded(): Promise<void> {
     return this.withFiles(async () => {
       const file = readConfigFile(this.machine.files, this.path);
-      if (!file.ok || this.agreed === undefined) return;
-      const { withKeysOf } = await import("./start-settings.js");
-      await this.editRunning((text) => withKeysOf(text, file.text));
+      if (!file.ok || !this.isWhole) return;
+      const { keysIn, withChanges } = await import("./start-settings.js");
+      await this.editRunning((text) => withChanges(text, keysIn(file.text)));
     });
   }
 
-  private async editRunning(edit: (text: string) => string): Promise<void> {
-    await this.changes.run(async () => {
-      this.running = { ...this.running, systoleYamlText: edit(this.text ?? "") };
-    });
-    await this.saveLineage();
-  }
-
-  private fileWith(text: string): GivenFile {
-    return { path: this.path, text };
-  }
-
-  /** Resolves when the daemon uses the changes that have begun. The files may still lack them. */
-  private changesInUse(): Promise<void> {
-    return this.changes.run(async () => undefined);
+  /** No other configuration is taken over meanwhile. */
+  whileUnchanged<Value>(use: () => Promise<Value>): Promise<Value> {
+    return this.changes.run(use);
   }
 
   /** Calls `use` when the files have the changes that have begun. */
-  private async withFiles<Value>(use: () => Promise<Value>): Promise<Value> {
-    await this.changesInUse();
+  async withFiles<Value>(use: () => Promise<Value>): Promise<Value> {
+    await this.whileUnchanged(async () => undefined);
     return this.writes.run(use);
+  }
+
+  /** Logs why the configuration stays as it is, and returns the refusal. */
+  kept(errors: readonly Problem[]): Answer {
+    for (const { code, file, line, message } of errors)
+      this.init.log.error("daemon.configuration.kept", { code, file, line, message, advice: KEPT });
+    const [first] = errors;
+    const more = errors.length > 1 ? ` (and ${errors.length - 1} more; \`systole plan\` shows all)` : "";
+    return { ok: false, reason: first === undefined ? "it has errors" : `${sentenceOf(first)}${more}` };
+  }
+
+  private async editRunning(edit: (text: string) => string): Promise<void> {
+    const before = this.text;
+    await this.changes.run(async () => {
+      const text = edit(this.text ?? "");
+      if (text !== this.text) this.running = { ...this.running, systoleYamlText: text };
+    });
+    if (this.text !== before) await this.keysChanged?.();
+  }
+
+  private remembered(revision: Own): Promise<Examined> | undefined {
+    const { key, running, untilMs = 0, result } = this.examined ?? {};
+    return key === keyOf(revision) && running === this.running && this.machine.clock.nowMs() < untilMs
+      ? result
+      : undefined;
+  }
+
+  /** Only a good result is kept, because an operator may mend the machine at any moment. */
+  private remembering(revision: Own, examine: () => Promise<Examined>): Promise<Examined> {
+    const [{ running }, result] = [this, examine()];
+    const entry = (this.examined = {
+      key: keyOf(revision),
+      running,
+      untilMs: this.machine.clock.nowMs() + EXAMINED_MS,
+      result,
+    });
+    const forget = (): void => void (this.examined === entry && (this.examined = undefined));
+    void result.then(({ change }) => change ?? forget(), forget);
+    return result;
   }
 
   private inTurn(change: () => Promise<Answer>): Promise<Answer> {
@@ -359,31 +328,40 @@ export class RunningConfiguration {
     });
   }
 
-  private async goOn(handle: ClusterHandle, examined: Examined, agreed?: string): Promise<Answer> {
-    const { problems, change } = examined;
-    if (change === undefined) return this.kept(errorsAmong(problems));
-    // An agreed configuration was checked before.
-    const now = agreed === undefined ? obstaclesInCluster(examined, this.model, handle) : [];
-    const obstacles = [...change.needsRestart, ...now];
-    if (obstacles.length > 0) return this.kept(obstacles);
-    const model = withMediaOf(change.next.model, continued(change.next.model, this.model));
-    // The cluster's model keeps the media with which it has started.
-    await handle.reconfigure(withMediaOf(this.init.running.model, model), agreed);
+  private async use(
+    handle: ClusterHandle,
+    change: Change,
+    live: ClusterModel,
+    digests: Digests,
+  ): Promise<void> {
+    const { next, groups, rules, mixing } = change;
+    const { haDirectory } = this.init.options;
+    const model = mixing ? live : withMediaOf(next.model, live);
+    this.secrets?.link(model, digests, startFilesOf(this.init.running.model, resolve(haDirectory)));
+    await this.reconfigure(handle, model);
     const isReached = await this.reachNodesOf(model, handle);
     this.running = {
-      ...change.next,
-      agreed: examined.united?.text ?? (agreed && decodeRecorded(agreed).text),
-      model: isReached ? model : withMediaOf(this.model, model),
+      ...next,
+      start: this.running.start,
+      model: isReached ? model : withMediaOf(this.written, model),
     };
-    if (!changesSomething(change)) return { ok: true, reason: nothingChanged(examined) };
-    const { groups, rules } = change;
-    this.init.holds(model);
+    this.model = this.linked(this.running.model);
+    if (!changesSomething(change)) return;
+    this.init.holds(this.model);
     const changes = groups.map(({ group, kind, why }) => `${group} ${kind}: ${why}`);
     this.init.log.info("daemon.reconfigured", {
       changes: [...changes, ...(rules === undefined ? [] : [rules])],
       starting: groups.flatMap(({ group, starts }) => (starts.length > 0 ? group : [])),
     });
-    return { ok: true, reason: summaryOf(groups) || `${rules}` };
+  }
+
+  /** The cluster's model keeps the media with which it has started. */
+  private reconfigure(handle: ClusterHandle, model: ClusterModel, encoded?: string): Promise<void> {
+    return handle.reconfigure(this.linked(withMediaOf(this.init.running.model, model)), encoded);
+  }
+
+  private linked(model: ClusterModel): ClusterModel {
+    return this.secrets?.linked(model) ?? model;
   }
 
   /** Reads the keys of new nodes, and sends frames to their addresses. Returns whether the media of `next` are in use. */
@@ -398,101 +376,11 @@ export class RunningConfiguration {
       const { ok, reason } = await handle.changeKeys({ kind: "reload", mode });
       if (!ok) unreached(reason);
     }
-    const renewal = mediaRenewal(this.model, next);
+    const renewal = mediaRenewal(this.written, next);
     return renewal === undefined || handle.renewTransports(renewal).then(() => true, unreached);
   }
-
-  /** A failure is only a warning, because the cluster record has the text too. If its cause can pass, the write is repeated. */
-  private async write(pending: PendingWrite, isRepeated = false): Promise<void> {
-    const { agreed, examined, origin } = pending;
-    const { log, options } = this.init;
-    const { path } = this;
-    try {
-      // Otherwise the write of a later version follows.
-      if (agreed === this.agreed) {
-        await this.writeOwnFile(pending);
-        await this.machine.files.replace(agreedPath(path), agreed, { mode: 0o600 });
-        const quorum = `${JSON.stringify(examined.quorum ?? {})}\n`;
-        await this.machine.files.replace(quorumPath(options.haDirectory), quorum, { mode: 0o600 });
-      }
-    } catch (error) {
-      if (!isRepeated) log.warn("daemon.configuration.not-written", { path, error });
-      if (PASSING_ERRORS.includes(errnoOf(error) ?? ""))
-        after(
-          background(this.machine.clock),
-          REWRITE_MS,
-          () => void this.writes.run(() => this.write({ ...pending, origin: undefined }, true)),
-        );
-      if (isRepeated) return;
-    }
-    await this.saveLineage();
-    if (origin !== undefined) await this.logChange(origin, examined);
-  }
-
-  private async writeOwnFile({ agreed, examined, before, base }: PendingWrite): Promise<void> {
-    const { path } = this;
-    const isStillThere = async ({ fileBefore }: Examined): Promise<boolean> =>
-      fileBefore === undefined || (await this.machine.files.read(path)).toString() === fileBefore;
-    // An earlier write or an operator may have replaced the file during its examination, or since.
-    const isSameBase = [base ?? before, examined.file].includes(this.lineage?.base);
-    const latest =
-      isSameBase && (await isStillThere(examined))
-        ? examined
-        : await this.consider(this.fileWith(agreed), { isForAll: true });
-    const { file, fileBefore, hasUnagreed } = latest;
-    if (hasUnagreed === true) this.logUnagreed();
-    if (file === undefined || !(await isStillThere(latest))) return;
-    if (changesSomething(examined.change) || file !== fileBefore) {
-      const former = await replaceConfiguration(this.machine.files, path, file, before, latest);
-      if (former === false) return this.logUnagreed();
-      if (former !== undefined) this.init.log.info("daemon.configuration.written", { path, former });
-    }
-    if (hasUnagreed !== true) this.rememberBase(file);
-  }
-
-  private async logChange(origin: Origin, examined: Examined): Promise<void> {
-    // The policy is written down when the number of nodes no longer implies it.
-    const settings = examined.settings?.filter(({ path }) => path[0] !== "policy") ?? [];
-    if (settings.length === 0) return;
-    await logChanges(this.machine, this.init.stateDirectory, [{ ...origin, part: "shared", settings }]).catch(
-      (error: unknown) => this.init.log.error("state.write-failed", { name: "configuration-changes", error }),
-    );
-  }
-
-  private rememberVersion(version: Version, before: string): void {
-    const lineage = this.lineage ?? { base: before, versions: [{ text: before, sinceMs: 0 }] };
-    this.lineage = { ...lineage, versions: withVersion(lineage.versions, version) };
-  }
-
-  private rememberBase(base: string): void {
-    this.lineage &&= { ...this.lineage, base };
-  }
-
-  private async saveLineage(): Promise<void> {
-    if (this.lineage === undefined) return;
-    await writeLineage(this.machine.files, this.init.stateDirectory, {
-      ...this.lineage,
-      running: this.text,
-    }).catch((error: unknown) =>
-      this.init.log.error("state.write-failed", { name: "configurations", error }),
-    );
-  }
-
-  private logUnagreed(): void {
-    const { path } = this;
-    const agreed = agreedPath(path);
-    const advice = `the nodes use the configuration in ${agreed}; \`systole apply\` applies the changes on every node`;
-    this.init.log.warn("daemon.configuration.not-applied", { path, agreed, advice });
-  }
-
-  /** Logs why the configuration stays as it is, and returns the refusal. */
-  kept(errors: readonly Problem[]): Answer {
-    for (const { code, file, line, message } of errors)
-      this.init.log.error("daemon.configuration.kept", { code, file, line, message, advice: KEPT });
-    const [first] = errors;
-    const more = errors.length > 1 ? ` (and ${errors.length - 1} more; \`systole plan\` shows all)` : "";
-    return { ok: false, reason: first === undefined ? "it has errors" : `${sentenceOf(first)}${more}` };
-  }
 }
+
+const keyOf = ({ text, files }: Own): string => JSON.stringify([text, Object.entries(files).toSorted()]);
 
 const KEPT = "the daemon continues with its present configuration; correct the problem and try again";

@@ -2,13 +2,8 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
 import { machine } from "../../testkit/real-machine.js";
-import {
-  needsAllNodes,
-  timingsBetween,
-  whyUnsafe,
-  withAddressesBetween,
-} from "../../features/jobs/edits/mixed-settings.js";
-import { changesBetween, conflictsIn, deviations, withChanges } from "./start-settings.js";
+import { mixingOf } from "./mixed-settings.js";
+import { changesBetween, fingerprintOf, startSettingsFor, textFor, withChanges } from "./start-settings.js";
 
 const media = (...names: string[]) =>
   `media: [${names.map((name) => `{ unicast: { interface: ${name} } }`).join(", ")}]\n`;
@@ -31,59 +26,99 @@ describe("changes of start settings", () => {
         const [before = "", after = ""] = [one, other].map(
           (part) => `# mine\ncluster: web\n${stringify({ policy: "placement", ...part })}`,
         );
-        const changes = changesBetween(machine.installation, before, after);
+        const changes = changesBetween(before, after);
         const edited = withChanges(before, changes);
         expect(parse(edited)).toEqual(parse(after));
         expect(edited).toContain("# mine");
         expect(withChanges(edited, changes)).toBe(edited);
-        expect([...conflictsIn(before, changes), ...conflictsIn(edited, changes)]).toEqual([]);
       }),
     );
   });
 
-  it("leave out groups and keys, which other commands change", () => {
-    expect(
-      changesBetween(
-        machine.installation,
-        "cluster: a",
-        "cluster: a\ngroups: { web: {} }\nsecurity: { mode: off }",
-      ),
-    ).toEqual([]);
+  it("leave out the keys, which each node keeps", () => {
+    const own = "cluster: a\nsecurity: { mode: enforce }\n";
+    expect(changesBetween("cluster: a", own)).toEqual([]);
+    expect(parse(textFor(machine.installation, { text: "cluster: b\n" }, own))).toEqual({
+      ...parse(own),
+      cluster: "b",
+    });
   });
 
-  it("conflict with a third value", () => {
-    expect(
-      conflictsIn("preset: wan", changesBetween(machine.installation, "preset: vm", "preset: lan")),
-    ).toHaveLength(1);
+  it("are not in a partial revision", () => {
+    const revision = { text: "preset: lan\ngroups: { web: {} }\n", isPartial: true };
+    expect(parse(textFor(machine.installation, revision, "preset: vm\n"))).toEqual({
+      preset: "vm",
+      groups: { web: {} },
+    });
   });
 
-  it("keep the name that another file has for an interface", () => {
-    const changes = changesBetween(machine.installation, media("eth0"), media("eth0", "eth1"));
-    expect(parse(withChanges(media("ens3"), changes))).toEqual(parse(media("ens3", "eth1")));
-    expect(
-      deviations(machine.installation, `${media("ens3")}watchdog: /dev/watchdog1`, media("eth0")),
-    ).toEqual([]);
-    expect(deviations(machine.installation, media("ens3"), media("eth0", "eth1"))).toHaveLength(1);
+  it("concern a node only through its own overrides", () => {
+    const overrides =
+      "overrides: { Bravo: { interfaces: { eth0: ens3 }, settings: { logging: { level: 1, file: null } } } }";
+    const usual = `${media("eth0")}logging: { file: /log }\n`;
+    const of = (node: string) => startSettingsFor(machine.installation, usual + overrides, node);
+    expect([of("alpha"), of("bravo")]).toEqual([
+      parse(usual),
+      { ...parse(media("ens3")), logging: { level: 1 } },
+    ]);
   });
+});
+
+it("gives files that mean the same one fingerprint", () => {
+  const file = "cluster: a\nplugins: [{ use: ./wall }]\n";
+  expect(fingerprintOf("# ours\r\nplugins: [{ digest: x, use: ./wall }]\r\ncluster: a")).toBe(
+    fingerprintOf(file),
+  );
+  expect(fingerprintOf(file.replace("a", "b"))).not.toBe(fingerprintOf(file));
 });
 
 describe("old and new settings side by side", () => {
   const witness = (url: string) =>
     `quorum: [witness]\nplugins: [{ use: quorum-witness, with: { witnesses: [{ url: ${url} }] } }]`;
+  const brokers = (...urls: string[]) =>
+    stringify({
+      plugins: [{ use: "transport-mqtt", with: { brokers: urls.map((url) => ({ name: url[0], url })) } }],
+      transports: urls.map((url) => `mqtt:${url[0]}`),
+    });
+  const TIMINGS = { keepaliveMs: 500, deadMs: 5000 };
+  const side = (text: string, timings = TIMINGS) =>
+    ({
+      settings: parse(text),
+      model: { nodes: ["a", "b"], timings, providers: { transports: [], membership: "heartbeat" } },
+    }) as never;
+  const mixing = (before: string, after: string) => mixingOf(side(before), side(after));
 
   it.each([
     [media("eth0"), media("eth1"), "none of the present media stays"],
+    [media("eth0"), brokers("a1"), "none of the present media stays"],
+    [brokers("a1"), brokers("b1"), "none of the present media stays"],
     [witness("a"), witness("b"), "one quorum replaces another"],
-    ["policy: placement", "policy: haresources", "cannot change while the groups run"],
+    ["store: a", "store: b", "cannot change while the groups run"],
   ])("are refused from %j to %j", (before, after, words) => {
-    expect(whyUnsafe(machine.installation, before, after)).toContain(words);
+    expect(mixing(before, after).refusal).toContain(words);
   });
 
-  it("need all nodes only if one that is away could do harm", () => {
-    expect(needsAllNodes(media("eth0"), `${media("eth0", "eth1")}timings: { deadtime: 9s }`)).toBe(false);
-    expect(needsAllNodes(media("eth0", "eth1"), media("eth0"))).toBe(true);
-    expect(needsAllNodes("cluster: a", "fencing: { watchdog: true }")).toBe(true);
-    expect(needsAllNodes("cluster: a", witness("a"))).toBe(true);
+  it("need --force if the only broker gets other settings", () => {
+    expect(mixing(brokers("a1"), brokers("a2")).risk).toContain("none of the present media stays");
+  });
+
+  it.each([
+    [media("eth0"), media("eth0") + brokers("a1"), []],
+    [media("eth0") + brokers("a1"), brokers("a1"), ["eth0"]],
+    [brokers("a1"), brokers("a1", "b1"), []],
+    [brokers("a1", "b1"), brokers("b1"), ["mqtt:a"]],
+  ])("go from %j to %j", (before, after, goneLinks) => {
+    expect(mixing(before, after)).toMatchObject({
+      refusal: undefined,
+      risk: undefined,
+      goneLinks,
+      needsAll: goneLinks.length > 0,
+    });
+  });
+
+  it("need all nodes for another quorum or fencing", () => {
+    for (const after of ["fencing: { watchdog: true }", witness("a")])
+      expect(mixing("cluster: a", after).needsAll).toBe(true);
   });
 
   it("never let a node send too rarely for the deadtime of another", async () => {
@@ -99,7 +134,7 @@ describe("old and new settings side by side", () => {
       }));
     await fc.assert(
       fc.property(timings, timings, (before, after) => {
-        const changes = timingsBetween(before, after);
+        const changes = mixingOf(side("{}", before), side("{}", after)).timingsBetween;
         const msOf = (key: string) =>
           Number.parseInt(String(changes?.find(({ path }) => path[1] === key)?.after));
         const between = changes ? { keepaliveMs: msOf("keepalive"), deadMs: msOf("deadtime") } : after;
@@ -112,15 +147,5 @@ describe("old and new settings side by side", () => {
           expect(3 * one.keepaliveMs).toBeLessThanOrEqual(other.deadMs);
       }),
     );
-  });
-
-  it("give a network that stays its address at its old and its new position", () => {
-    const two = `nodes: { a: { addresses: [10.0.0.1, 10.0.1.1] } }\n${media("eth0", "eth1")}`;
-    const one = `nodes: { a: { address: 10.0.1.1 } }\n${media("eth1")}`;
-    expect(parse(withAddressesBetween(two, one) ?? "").nodes.a.addresses).toEqual(["10.0.1.1", "10.0.1.1"]);
-    expect(parse(withAddressesBetween(one, two) ?? "").nodes.a.addresses).toEqual(["10.0.1.1", "10.0.1.1"]);
-    expect(
-      withAddressesBetween(`nodes: { a: { address: 10.0.0.1 } }\n${media("eth0")}`, two),
-    ).toBeUndefined();
   });
 });

@@ -1,135 +1,157 @@
-// The settings that a daemon reads only when it starts, such as timings, media and plugins: how two files differ in them, and how a node takes such a
-// change into its own file. Pure. Only what an operator has changed travels, so files that differ in other settings keep their meaning.
-import { isSameData } from "@systole/core";
+// The two kinds of settings in systole.yaml. A running daemon takes over nodes, groups and the settings of features. It reads all others, such as
+// timings, media and plugins, only when it starts. Pure.
+import { isAbsolute } from "node:path";
+import { type ClusterModel, isSameData } from "@systole/core";
+import { normalized } from "../../kit/line-ends.js";
 import type { Installation } from "../../kit/machine.js";
+import { FeatureSettings } from "../config/feature-settings.js";
 import { filesNamedIn } from "../config/named-files.js";
-import type { SettingChange } from "./change-log.js";
-import { setIn, withSettings } from "./edit-settings.js";
-import { agreedKeys, settingsOf } from "./edit-systole-yaml.js";
-import { asChange, differences, valueAt } from "./merge-configurations.js";
+import type { GoodConfig } from "../config/read-config.js";
+import { settingsFor } from "../config/systole-yaml/overrides.js";
+import { isMapping, settingsOf, valueAt, type Settings } from "../config/systole-yaml/reader.js";
+import { isPath } from "../plugins/locate-plugin.js";
+import { SettingChange } from "./change-log.js";
+import type { StartSettings } from "./configuration-change.js";
+import { withSettings } from "./edit-settings.js";
+import { Revision, digestOf } from "./revision.js";
+import { type Digests, changedFiles, secretName, startFilesOf } from "./secret-files.js";
 
-/** `systole keys` changes these, in steps of its own. */
-const OF_KEYS: readonly string[] = ["authentication", "security.mode"];
-/** Files that were written by hand may differ in these for good reasons. */
-const OF_MACHINE: readonly string[] = ["watchdog", "security.keys"];
+/** `systole keys` changes these node by node, in steps of its own. So each node keeps its values, whatever a revision has. */
+const OF_KEYS = [["authentication"], ["security", "mode"]];
+/** A longer text is not parsed in the daemon, which would delay its status messages. */
+export const MAX_PARSED_CHARACTERS = 32_000;
 
-/** With these, old and new daemons would not understand each other, or a new one could not adopt the groups. */
-const NOT_NODE_BY_NODE = ["policy", "membership", "authenticator", "store", "security.keys"];
-/** No machine has a reason for values of its own in these. */
-const OF_CLUSTER: readonly string[] = ["cluster", "preset", "timings", "overrides"];
+export function liveKeys(installation: Installation): readonly string[] {
+  const ofFeatures = installation.offered(FeatureSettings).map(({ key }) => key);
+  return ["nodes", "arbiter", "groups", "resources", "constraints", "defaults", "policy", ...ofFeatures];
+}
 
-const isAmong = (keys: readonly string[], { path }: SettingChange): boolean =>
-  keys.some((key) => `${path.join(".")}.`.startsWith(`${key}.`));
+export const isOfKeys = ({ path }: SettingChange): boolean =>
+  OF_KEYS.some((keys) => keys.every((key, at) => path[at] === key));
 
-export const isNodeByNode = (change: SettingChange): boolean => !isAmong(NOT_NODE_BY_NODE, change);
-export const isOfCluster = (change: SettingChange): boolean => isAmong(OF_CLUSTER, change);
-export const isOfKeys = (change: SettingChange): boolean => isAmong(OF_KEYS, change);
+/** The changes that give another text the keys of this one. */
+export function keysIn(text: string): SettingChange[] {
+  return OF_KEYS.map((path) => ({ path, after: valueAt(settingsOf(text), path) }));
+}
 
-/** A text with only the start settings. */
-export function startSettingsOf(installation: Installation, text: string): string {
-  const others = [...agreedKeys(installation), "authentication"];
-  return JSON.stringify(
-    Object.fromEntries(Object.entries(settingsOf(text) ?? {}).filter(([key]) => !others.includes(key))),
+/** The text by which a node runs a revision. `own`: the one by which it has run so far. */
+export function textFor(
+  installation: Installation,
+  revision: Pick<Revision, "text" | "isPartial">,
+  own: string,
+): string {
+  if (settingsOf(own) === undefined || settingsOf(revision.text) === undefined) return revision.text;
+  if (revision.isPartial !== true) return withChanges(revision.text, keysIn(own));
+  return withLiveSettingsOf(installation, revision.text, own);
+}
+
+/** `text` with the nodes, groups and settings of features that `source` has. */
+export function withLiveSettingsOf(installation: Installation, source: string, text: string): string {
+  const live = liveKeys(installation);
+  const ofStart = differences(settingsOf(source), settingsOf(text)).filter(
+    ({ path }) => !live.includes(path[0] ?? ""),
+  );
+  return withChanges(source, ofStart);
+}
+
+/** The start settings as that node has them, with its `overrides`. */
+export function startSettingsFor(installation: Installation, text: string, node: string): Settings {
+  const live = [...liveKeys(installation), "overrides"];
+  const all = settingsFor(
+    settingsOf(
+      withChanges(
+        text,
+        OF_KEYS.map((path) => ({ path })),
+      ),
+    ) ?? {},
+    node,
+  );
+  return Object.fromEntries(Object.entries(all).filter(([key]) => !live.includes(key)));
+}
+
+/** `digests`: of the secret files. */
+export function startSettingsOf(
+  installation: Installation,
+  { model, systoleYamlText = "" }: GoodConfig,
+  haDirectory: string,
+  digests: Digests,
+): StartSettings {
+  const files = [...startFilesOf(model, haDirectory)].flatMap((name) =>
+    digests[name] === undefined ? [] : [[name, digests[name]]],
+  );
+  return {
+    settings: startSettingsFor(installation, systoleYamlText, model.self),
+    files: Object.fromEntries(files),
+  };
+}
+
+/** The keys of systole.yaml, and the paths of secret files, for which the daemon must be replaced. */
+export function changedStartKeys(before: StartSettings, after: StartSettings, haDirectory: string): string[] {
+  const keys = differences(before.settings, after.settings).map(({ path }) => path[0] ?? "");
+  const files = changedFiles(before.files, after.files, haDirectory, "").map(({ path }) => path[1] ?? "");
+  return [...new Set([...keys, ...files])];
+}
+
+/** Tells a path from a key, in the result of `changedStartKeys`. */
+export const isSecretFile: (key: string) => boolean = isAbsolute;
+
+/** The secret files that a text names, by their paths below the directory. `systole keys` sees to the keys of the cluster, and none of a node travels. */
+export function secretFilesIn(text: string, haDirectory: string, model: ClusterModel): string[] {
+  const sealer = model.plugins.find(({ use }) => use === "auth-sealed")?.with;
+  const keys = `${secretName(String(valueAt(sealer, ["directory"])), haDirectory)}/`;
+  const paths = filesNamedIn({ ...settingsOf(text), authentication: undefined });
+  return [...new Set(paths.flatMap((path) => secretName(path, haDirectory) ?? []))].filter(
+    (name) => !name.startsWith(keys),
   );
 }
 
-/** `systole keys` sees to the key that signs frames. */
-export function secretFilesIn(text: string): string[] {
-  return filesNamedIn({ ...settingsOf(text), authentication: undefined });
+/** The smallest settings in which two files differ. A list is one value, because its order has a meaning. */
+export function differences(
+  before: unknown = {},
+  after: unknown = {},
+  path: readonly string[] = [],
+): SettingChange[] {
+  if (isSameData(before, after)) return [];
+  if (!isMapping(before) || !isMapping(after)) return [{ path: [...path], before, after }];
+  return Object.keys({ ...before, ...after }).flatMap((key) => {
+    const [was, is] = [valueAt(before, [key]), valueAt(after, [key])];
+    // A section that is missing counts as an empty one.
+    const isSection = path.length === 0 && isMapping(was ?? is);
+    if (isSection || (was !== undefined && is !== undefined)) return differences(was, is, [...path, key]);
+    return was === is ? [] : [{ path: [...path, key], before: was, after: is }];
+  });
 }
 
-export function changesBetween(installation: Installation, before: string, after: string): SettingChange[] {
-  const [was = {}, is = {}] = [settingsOf(before), settingsOf(after)];
-  const keys = Object.keys({ ...was, ...is }).filter((key) => !agreedKeys(installation).includes(key));
-  return differences(installation, was, is, keys)
-    .map(asChange)
-    .filter((change) => !isOfKeys(change));
-}
-
-/** What another node's file needs in order to mean the same as `wanted`. */
-export function deviations(installation: Installation, text: string, wanted: string): SettingChange[] {
-  return changesBetween(installation, text, wanted)
-    .map((change) => (change.path.join() === "media" ? { ...change, before: change.after } : change))
-    .filter((change) => !isAmong(OF_MACHINE, change) && withChanges(text, [change]) !== text);
-}
-
-/** Whether that node needs a new daemon for it. */
-export function concerns({ path: [key, name] }: SettingChange, node: string): boolean {
-  return key !== "overrides" || name === undefined || name.toLowerCase() === node;
+/** Without the keys. */
+export function changesBetween(before: string, after: string): SettingChange[] {
+  return differences(settingsOf(before), settingsOf(after)).filter((one) => !isOfKeys(one));
 }
 
 /** Changes nothing when it is made a second time. */
 export function withChanges(text: string, changes: readonly SettingChange[]): string {
   if (changes.length === 0) return text;
-  return withSettings(text, (document) => {
-    for (const { path, after } of changes.map((change) => localized(change, text))) {
-      if (isSameData(valueAt(document.toJS(), path), after)) continue;
-      if (after === undefined) document.deleteIn(path);
-      else setIn(document, path, after);
+  return withSettings(text, (draft) => {
+    for (const { path, after } of changes) {
+      if (isSameData(draft.getIn(path), after)) continue;
+      draft.setIn(path, after);
       // A section that has become empty goes too.
       const section = path.slice(0, 1);
-      if (after === undefined && isSameData(valueAt(document.toJS(), section), {}))
-        document.deleteIn(section);
+      if (after === undefined && isSameData(draft.getIn(section), {})) draft.deleteIn(section);
     }
   });
 }
 
-export function withKeysOf(text: string, other: string): string {
-  return withChanges(
-    text,
-    valuesIn(
-      other,
-      OF_KEYS.map((key) => ({ path: key.split(".") })),
-    ),
-  );
-}
-
-/** The changes that would overwrite a value of this file that is neither their old nor their new one. */
-export function conflictsIn(text: string, changes: readonly SettingChange[]): readonly SettingChange[] {
-  return changes.filter((change) => {
-    const { path, before, after } = localized(change, text);
-    const own = valueAt(settingsOf(text), path);
-    return !isSameData(own, before) && !isSameData(own, after);
-  });
-}
-
-/** The same settings, with the values that `text` has. */
-export function valuesIn(text: string, changes: readonly SettingChange[]): SettingChange[] {
-  const settings = settingsOf(text);
-  return changes.map(({ path }) => ({
-    path,
-    before: valueAt(settings, path),
-    after: valueAt(settings, path),
-  }));
+/** The same for files that mean the same. `apply` adds the digests of plugin folders itself, so those do not count. */
+export function fingerprintOf(text: string): string {
+  const settings = text.length > MAX_PARSED_CHARACTERS ? undefined : settingsOf(text);
+  const sorted = (_key: string, value: unknown): unknown => {
+    if (!isMapping(value)) return value;
+    const isFolder = typeof value["use"] === "string" && isPath(value["use"]);
+    const entries = Object.entries(value).filter(([key]) => !isFolder || key !== "digest");
+    return Object.fromEntries(entries.toSorted(([one], [other]) => (one < other ? -1 : 1)));
+  };
+  return digestOf(settings === undefined ? normalized(text) : JSON.stringify(settings, sorted));
 }
 
 export const namesOf = (changes: readonly SettingChange[]): string =>
-  [...new Set(changes.map(({ path }) => path.join(".")))].join(", ");
-
-/** A machine keeps its own names of interfaces, if its file has them in `media`. */
-function localized(change: SettingChange, text: string): SettingChange {
-  if (change.path.join() !== "media") return change;
-  const [own = [], before = [], after = []] = [settingsOf(text)?.["media"], change.before, change.after].map(
-    interfacesIn,
-  );
-  const ours = own.filter((name) => !before.includes(name) && !after.includes(name));
-  const theirs = before.filter((name) => !own.includes(name));
-  const renamed = (key: string, value: unknown): unknown =>
-    (key === "interface" ? ours[theirs.indexOf(String(value))] : undefined) ?? value;
-  return JSON.parse(JSON.stringify(change), renamed) as SettingChange;
-}
-
-/** The interfaces of the media, as that node calls them. */
-export function ownInterfaces(text: string, node: string): readonly string[] {
-  const { media, overrides } = settingsOf(text) ?? {};
-  const [, own] = Object.entries(overrides ?? {}).find(([name]) => name.toLowerCase() === node) ?? [];
-  return interfacesIn(media).map((name) => String(valueAt(own, ["interfaces", name]) ?? name));
-}
-
-function interfacesIn(value: unknown): readonly string[] {
-  if (typeof value !== "object" || value === null) return [];
-  const names = Object.entries(value).flatMap(([key, part]) =>
-    key === "interface" ? String(part) : interfacesIn(part),
-  );
-  return [...new Set(names)];
-}
+  [...new Set(changes.map(({ path }) => (path[0] === "file" ? path.slice(1) : path).join(".")))].join(", ");

@@ -1,9 +1,9 @@
-// Tests with which nodes, groups and quorum a daemon starts whose file has edits.
-import { FileStore } from "@systole/core/node";
+// Tests with which configuration a daemon starts whose file has edits.
 import { beforeEach, expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { type HaDirectory, makeWholeDirectory, seedMachine } from "../../testkit/seed-files.js";
 import { startingConfiguration } from "./starting-configuration.js";
+import { writeStoredState } from "./stored-state.js";
 
 const QUORUM = "plugins: [{ use: quorum-majority }]\nquorum: [majority]\n";
 const FILE = `policy: placement
@@ -13,52 +13,43 @@ authentication: { method: sha1, key: { file: cluster.key } }
 ${QUORUM}groups:
   web: { resources: [10.10.180.220/24/eth0] }
 `;
-const AGREED = {
-  nodes: ["master", "second", "third"],
-  groups: [{ key: "web" }],
-  providers: { quorums: ["majority"] },
-};
+const SLOWER = `${FILE}timings: { deadtime: 9s }\n`;
+const current = { id: "1", text: FILE, files: {} };
 
 let made: HaDirectory;
-beforeEach(() => {
-  made = makeWholeDirectory(FILE);
-  made.write("systole.yaml.agreed", FILE);
-  made.write("quorum.agreed", QUORUM);
-});
+beforeEach(() => void (made = makeWholeDirectory(FILE)));
 
-async function modelWith(text: string) {
-  made.write("systole.yaml", text);
+async function started(file: string) {
+  made.write("systole.yaml", file);
   const options = { haDirectory: made.path, node: "master", facts: seedMachine() };
-  return (await startingConfiguration(machine, options, made.path)).loaded.model;
+  const directories = { ha: made.path, state: made.path, run: made.path };
+  return startingConfiguration(machine, options, directories, async () => undefined);
 }
 
 it.each([
   [", third: {}", ""],
-  ["master: {}, ", ""],
-  ["third", "fourth"],
-  ["web", "shop"],
-  ["10.10.180.220/24/eth0", "misspelt"],
   [QUORUM, ""],
-])("ignores that %j was replaced by %j, also without a state directory", async (from, to) => {
-  expect(await modelWith(FILE.replace(from, to))).toMatchObject(AGREED);
+  ["web:", "www:"],
+  ["policy: placement", "timings: { deadtime: 9s }"],
+  ["groups:", "["],
+])("ignores that %j was replaced by %j", async (from, to) => {
+  await writeStoredState(machine.files, made.path, { current });
+  expect((await started(FILE.replace(from, to))).loaded.systoleYamlText).toBe(FILE);
 });
 
-it("takes other settings from the file", async () => {
-  expect(await modelWith(`${FILE.replace("web", "shop")}timings: { deadtime: 7s }\n`)).toMatchObject({
-    ...AGREED,
-    timings: { deadMs: 7000 },
+it("takes the start settings from the file, and no more, while the revision is one of 1.2", async () => {
+  made.write("systole.yaml.agreed", FILE);
+  const { model } = (await started(SLOWER.replace("web:", "www:"))).loaded;
+  expect(model).toMatchObject({ groups: [{ key: "web" }], timings: { deadMs: 9000 } });
+});
+
+it("starts with a candidate once, and with the current revision if that daemon has not proven itself", async () => {
+  const limits = { withinMs: 1, restWithinMs: 1, served: [], failures: {}, needsAll: false, force: false };
+  const candidate = { revision: { id: "2", text: SLOWER, files: {} }, ...limits };
+  await writeStoredState(machine.files, made.path, { current, candidate });
+  expect((await started(FILE)).loaded.systoleYamlText).toBe(SLOWER);
+  expect(await started(FILE)).toMatchObject({
+    revision: current,
+    probation: { failure: expect.any(String) },
   });
-});
-
-it("keeps a node that became a member by edits of all files", async () => {
-  await new FileStore(made.path).write(
-    "nodes",
-    Buffer.from(JSON.stringify({ nodes: [{ name: "fourth", uuid: "00" }] })),
-  );
-  expect((await modelWith(FILE.replace("third", "fourth")))?.nodes).toEqual([...AGREED.nodes, "fourth"]);
-});
-
-it("starts with the agreed nodes and its own groups if it cannot run the agreed groups", async () => {
-  made.write("systole.yaml.agreed", FILE.replace("eth0] }", "eth0, uninstalled] }"));
-  expect(await modelWith(FILE.replace(", third: {}", ""))).toMatchObject(AGREED);
 });

@@ -1,148 +1,73 @@
-// The configuration with which a node starts once the nodes share one. Edits of systole.yaml that were never applied must not decide who serves, so
-// nodes and groups are the agreed ones, and the quorum is that of the last daemon. Nor must they keep a node down, so a file with
-// errors gives way to the text by which the last daemon ran.
-import { join, resolve } from "node:path";
-import type { Files } from "@systole/core/files";
-import { parsedJson } from "@systole/core/ports";
-import * as v from "valibot";
-import type { Machine, System } from "../../kit/machine.js";
-import { storeIn } from "../../kit/stored.js";
+// The configuration with which a daemon starts. Once the nodes share one, it is a stored revision, and systole.yaml is only input.
+import { join } from "node:path";
+import type { Machine } from "../../kit/machine.js";
 import { readConfigFile } from "../config/config-file.js";
-import { Problems, WHOLE_FILE, errorsAmong, type Problem } from "../config/problem.js";
-import { isGood, type LoadedConfig, type LoadOptions, readConfig } from "../config/read-config.js";
-import { agreedPath, type Lineage, quorumPath, readLineage } from "./lineage.js";
+import { type LoadOptions, type LoadedConfig, isGood, readConfig } from "../config/read-config.js";
+import { type StartSettings, runningBy } from "./configuration-change.js";
+import { NewcomerFile } from "./newcomer-file.js";
+import { type Probation, ProbationFile } from "./probation-file.js";
+import { Revision } from "./revision.js";
+import { type Directories, SecretFiles } from "./secret-files.js";
+import { type StoredState, agreedPath, readStoredState } from "./stored-state.js";
 
 export interface StartingConfiguration {
   readonly loaded: LoadedConfig;
-  /** The agreed text that `loaded` has. */
-  readonly agreed?: string;
-  readonly lineage?: Lineage | undefined;
-  /** systole.yaml has errors, so none of its edits is in effect. */
-  readonly ignoresFile?: boolean;
+  /** Absent with heartbeat's files, and with errors. */
+  readonly start?: StartSettings;
+  readonly stored?: StoredState;
+  /** The one of `stored` that `loaded` has. */
+  readonly revision?: Revision;
+  readonly probation?: Probation | undefined;
 }
 
+/** `expectUnused` is called before anything is written, and throws if a daemon runs. */
 export async function startingConfiguration(
   machine: Machine,
   options: LoadOptions,
-  stateDirectory: string,
+  directories: Directories,
+  expectUnused: () => Promise<unknown>,
 ): Promise<StartingConfiguration> {
-  const [loaded, saved] = await Promise.all([
-    readConfig(machine, options),
-    readLineage(machine.files, stateDirectory),
-  ]);
-  const place = { options, stateDirectory, saved };
-  const edited = await withAgreed(machine, loaded, place);
-  const [path, text] = [resolve(options.haDirectory, "systole.yaml"), saved?.running];
-  if (
-    text === undefined ||
-    loaded.settingsPath !== path ||
-    [undefined, text].includes(edited.loaded.systoleYamlText)
-  )
-    return edited;
-  const { refusals } = await import("../plugins/plugin-problems.js");
-  const errors = errorsAmong(
-    isGood(edited.loaded) ? await refusals(machine, edited.loaded, options.haDirectory) : loaded.problems,
-  );
-  if (errors.length === 0) return edited;
-  const last = await withAgreed(
-    machine,
-    await readConfig(machine, { ...options, systoleYaml: { path, text } }),
-    place,
-  );
-  if (!isGood(last.loaded)) return edited;
-  const problems = errors.map((error): Problem => ({
-    ...error,
-    severity: "warning",
-    message: `${IGNORED}: ${error.message}`,
-  }));
-  return { ...last, loaded: { ...last.loaded, problems }, lineage: saved, ignoresFile: true };
+  const { files } = machine;
+  const has = (name: string): boolean => files.blocking.exists(join(directories.ha, name));
+  // The state of a deleted node is void, and it serves nothing before its peers accept it.
+  const isMember = !new NewcomerFile(files, directories.state).exists();
+  const stored = isMember && has("systole.yaml") && !has("ha.cf") && readStoredState(files, directories.ha);
+  if (stored) await expectUnused();
+  const started = stored
+    ? await fromStored(machine, options, directories, stored)
+    : { loaded: await readConfig(machine, options) };
+  const { loaded, revision } = started as StartingConfiguration;
+  if (!isGood(loaded) || !runningBy(loaded).isWhole) return started;
+  const { startSettingsOf } = await import("./start-settings.js");
+  const digests = await new SecretFiles(files, directories).start(loaded, revision);
+  return { ...started, start: startSettingsOf(machine.installation, loaded, directories.ha, digests) };
 }
 
-const IGNORED = "the daemon starts with its last settings, because the file has an error";
-
-interface StartingPlace {
-  readonly options: LoadOptions;
-  readonly stateDirectory: string;
-  readonly saved: Lineage | undefined;
-}
-
-/** `loaded` with the agreed nodes and groups, and the last quorum. */
-async function withAgreed(
+async function fromStored(
   machine: Machine,
-  loaded: LoadedConfig,
-  { options, stateDirectory, saved }: StartingPlace,
+  options: LoadOptions,
+  directories: Directories,
+  stored: StoredState,
 ): Promise<StartingConfiguration> {
-  const { haDirectory } = options;
-  const path = resolve(haDirectory, "systole.yaml");
-  const { systoleYamlText: file } = loaded;
-  if (file === undefined || loaded.settingsPath !== path) return { loaded };
-  const agreed = textOf(machine.files, agreedPath(path)) ?? saved?.versions.at(-1)?.text;
-  if (agreed === undefined) return { loaded };
-  const edit = await import("./edit-systole-yaml.js");
-  if (edit.settingsOf(file) === undefined || edit.settingsOf(agreed) === undefined) return { loaded };
-  const read = async (text: string, ignoresEdits = true): Promise<LoadedConfig> => {
-    const other =
-      text === file ? loaded : await readConfig(machine, { ...options, systoleYaml: { path, text } });
-    return other !== loaded && ignoresEdits ? withNotice(other, haDirectory) : other;
-  };
-  const own = edit.withQuorum(file, textOf(machine.files, quorumPath(haDirectory)));
-  const lineage = saved ?? { versions: [{ text: agreed, sinceMs: 0 }] };
-  if (edit.isAgreedAlike(machine.installation, file, agreed)) {
-    // All nodes need one order of the nodes and groups, which is that of the agreed text.
-    const orderIn = (text: string): string =>
-      JSON.stringify(edit.agreedKeys(machine.installation).map((key) => edit.settingsOf(text)?.[key]));
+  const { textFor, withChanges } = await import("./start-settings.js");
+  const path = join(directories.ha, "systole.yaml");
+  const file = readConfigFile(machine.files, path);
+  const own = file.ok ? file.text : "";
+  const { current, candidate, keys } = stored;
+  const load = (revision: Revision): Promise<LoadedConfig> => {
+    // Only 1.2 has stored a revision without keys, and it took all start settings from the file.
     const text =
-      file === agreed || orderIn(file) === orderIn(agreed)
-        ? own
-        : edit.agreedFile(machine.installation, { own, agreed });
-    return { loaded: await read(text, own !== file), agreed, lineage: { ...lineage, base: file } };
-  }
-  const [written, listed] = [edit.addressesIn(file), edit.addressesIn(agreed)];
-  const heard = await nodesHeardBefore(machine.files, stateDirectory);
-  // After the whole network was renumbered, no `apply` could reach the other nodes.
-  const isRenumbered =
-    hasOwnAddress(machine.system, [...written.values()].flat()) &&
-    !hasOwnAddress(machine.system, [...listed.values()].flat());
-  // An operator may have added a node by editing all files.
-  const kept = [...written.keys()].filter((name) => (listed.has(name) ? isRenumbered : heard.includes(name)));
-  const whole = await read(edit.agreedFile(machine.installation, { own, agreed, kept }));
-  const withOwnGroups = await read(
-    edit.agreedFile(machine.installation, { own, agreed, kept, onlyNodes: true }),
-  );
-  // The agreed groups may need what this machine no longer has, or belong to the policy that it had before.
-  if (isGood(withOwnGroups) && withOwnGroups.model.providers.policy !== whole.model?.providers.policy)
-    return { loaded: withOwnGroups, lineage };
-  return { loaded: whole, agreed, lineage };
-}
-
-function textOf(files: Files, path: string): string | undefined {
-  const file = readConfigFile(files, path);
-  return file.ok ? file.text : undefined;
-}
-
-function withNotice(loaded: LoadedConfig, haDirectory: string): LoadedConfig {
-  const notice = new Problems(loaded.settingsPath);
-  notice.warning(
-    WHOLE_FILE,
-    "change.not-applied",
-    `edits that were not applied are ignored: the shared settings are those in ${agreedPath(join(haDirectory, "systole.yaml"))}, and the quorum is that in ${quorumPath(haDirectory)}`,
-  );
-  return { ...loaded, problems: [...notice.found, ...loaded.problems] };
-}
-
-export function hasOwnAddress(system: System, addresses: readonly string[]): boolean {
-  const own = Object.values(system.interfaces()).flatMap((held = []) => held.map(({ address }) => address));
-  return addresses.some((address) => own.includes(address));
-}
-
-const SavedNodes = v.object({ nodes: v.array(v.object({ name: v.string(), uuid: v.optional(v.string()) })) });
-
-async function nodesHeardBefore(files: Files, stateDirectory: string): Promise<readonly string[]> {
-  const bytes = await storeIn(files, stateDirectory)
-    .read("nodes")
-    .catch(() => undefined);
-  const saved = parsedJson(new TextDecoder().decode(bytes));
-  return v.is(SavedNodes, saved)
-    ? saved.nodes.flatMap(({ name, uuid }) => (uuid === undefined ? [] : name))
-    : [];
+      revision.isPartial && keys === undefined
+        ? textFor(machine.installation, revision, own)
+        : withChanges(revision.text, keys ?? []);
+    const systoleYaml = { path: text === own ? path : agreedPath(directories.ha), text };
+    return readConfig(machine, { ...options, systoleYaml });
+  };
+  if (candidate === undefined) return { loaded: await load(current), stored, revision: current };
+  const { revision } = candidate;
+  const probation = await new ProbationFile(machine.files, directories.state).begin(revision.id);
+  const tried = probation.failure === undefined ? await load(revision) : undefined;
+  if (tried !== undefined && isGood(tried)) return { loaded: tried, stored, revision, probation };
+  const failure = probation.failure ?? `its daemon does not start with it: ${tried?.problems[0]?.message}`;
+  return { loaded: await load(current), stored, revision: current, probation: { ...probation, failure } };
 }

@@ -1,7 +1,7 @@
 // What operators do in a life, each with what its exit code 0 promises.
 import type { Random } from "@systole/sim";
 import type { Outcome, SimulatedMachine } from "../machine/machine.js";
-import { joinLine, type SimulatedDaemons, YAML } from "../simulated-daemons.js";
+import { joinLine, type SimulatedDaemons, YAML, AGREED } from "../simulated-daemons.js";
 
 export interface Stage {
   readonly cluster: SimulatedDaemons;
@@ -30,15 +30,20 @@ export interface Order {
 const SITE = "/etc/nginx/site.conf";
 /** While an operator has edits in systole.yaml, the configuration in use is beside it. */
 const has = (machine: SimulatedMachine, text: string, path = YAML): boolean =>
-  (machine.read(`${path}.agreed`) ?? machine.read(path))?.includes(text) === true;
+  (machine.read(`${path}.agreed`)?.split("\n#systole-revision")[0] ?? machine.read(path))?.includes(text) ===
+  true;
 const keyOf = (node: string, on: SimulatedMachine): string | undefined =>
   on.read(`/etc/ha.d/keys/${node}.pub`);
 
 function applied({ at, members }: Stage, text: string, change: (yaml: string) => string): Order {
   return {
-    give() {
+    async give() {
       if (!at.read(YAML)?.includes(text)) at.edit(YAML, change);
-      return at.systole("apply");
+      const outcome = await at.systole("apply");
+      // As the refusal advises, the next attempt begins with the cluster's version.
+      if (outcome.out.includes("since this file was written"))
+        at.write(YAML, at.read(AGREED)?.split("\n#systole-revision")[0] ?? "");
+      return outcome;
     },
     lasting: () => members.every((one) => has(one, text)),
   };

@@ -1,8 +1,6 @@
 // Operators and plugins that give random commands, note the answers, and judge the cluster by them alone.
 import type { ClusterRecord, RecordChange } from "@systole/core/ports";
 import type { Complaints, Observer, Random, SimNode } from "@systole/sim";
-import { mergeConfigurations } from "../../../../daemon/dist/node/reconfigure/merge-configurations.js";
-import { machine } from "../../../../daemon/dist/testkit/real-machine.js";
 import type { JoinedCluster } from "./joined-cluster.js";
 import { type Access, isLinearizable } from "./linearizable.js";
 
@@ -26,7 +24,6 @@ interface Command extends Omit<Access, "endMs"> {
 
 export class Clients implements Observer {
   private readonly commands = new Map<number, Command>();
-  private readonly buffers = new Map<string, string>();
   private readonly first: ClusterRecord;
   /** False from the moment when the cluster may be without consensus. */
   expectsConsensus: boolean;
@@ -95,16 +92,10 @@ export class Clients implements Observer {
     if (kind === "apply") this.apply(node, name);
   }
 
-  /** The operator has edited the file as it was at the last apply on that node, and the daemon merges it. */
+  /** The operator adds a group to the configuration that the node has. */
   private apply(node: string, group: string): void {
     const base = this.cluster.files.get(node) ?? "";
-    const opened = this.buffers.get(node) ?? this.first.configuration ?? "";
-    this.buffers.set(node, base);
-    const { text } = mergeConfigurations(machine.installation, {
-      base: opened,
-      ours: `${opened}  ${group}: {}\n`,
-      theirs: base,
-    });
+    const text = `${base}  ${group}: {}\n`;
     // An apply ends a conflict about the configuration, and so is an operator's choice.
     if (this.cluster.record(node).conflicts !== undefined) return;
     const isIn = ({ configuration, conflicts }: ClusterRecord): boolean =>

@@ -278,12 +278,22 @@ const Node = mapping({
   ),
 });
 
+const MAX_OWN_FILES = 64;
+
 const Override = mapping({
   interfaces: optional(
     table(text("write the name that the interface has on that machine")),
     "The names that the interfaces under `media` have on this node, e.g. `{ eth0: ens3 }`.",
   ),
   watchdog: optional(FullPath, "Watchdog device of this node, e.g. `/dev/watchdog1`."),
+  files: optional(
+    list(text("write the path of a file"), MAX_OWN_FILES, "files"),
+    "Secret files of which this node has its own, such as a client certificate, e.g. `[/etc/ha.d/mqtt/node.key]`. `systole apply` leaves them alone.",
+  ),
+  settings: optional(
+    table(v.unknown()),
+    "Other keys of this file with values of this node, e.g. `{ logging: { level: 1 } }`. A mapping is merged, a list is replaced, and `null` removes a key. Nodes and groups cannot differ.",
+  ),
 });
 
 const NODES = "write a mapping of names, such as `alpha: { address: 192.0.2.11 }`";

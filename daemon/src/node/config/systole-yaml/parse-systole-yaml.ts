@@ -6,7 +6,8 @@ import type { Sections } from "../feature-settings.js";
 import { Problems, type Problem, WHOLE_FILE, type Parsed } from "../problem.js";
 import { maskedSetting } from "../secret-settings.js";
 import { withEverywhere } from "./everywhere.js";
-import { type Path, readYaml, valueAt, type YamlText } from "./reader.js";
+import { withOwnSettings } from "./overrides.js";
+import { type Path, readYaml, valueAt, type YamlText, isMapping } from "./reader.js";
 import { adviceForKey } from "./schema-keys.js";
 import { keysInstead } from "./schema-parts.js";
 import { systoleYamlSchema, type SystoleSettings } from "./schema.js";
@@ -22,6 +23,8 @@ export interface SystoleFile extends SystoleSettings {
   readonly sections?: Sections;
   /** Absent: there is no file, or it is not YAML. */
   readonly yaml?: Pick<YamlText, "value" | "secrets" | "maskedText">;
+  /** The file with the `settings` that this node has under `overrides`. Undefined: it has none. */
+  readonly forNode?: (node: string) => Parsed<SystoleFile> | undefined;
 }
 
 export function parseSystoleYaml(
@@ -57,6 +60,7 @@ function parseText(
   yaml: YamlText,
   file: string,
   sections: Sections,
+  value = yaml.value,
 ): Parsed<SystoleFile> {
   const problems = new Problems(file);
   for (const { at, message } of yaml.errors) problems.error(at, "yaml.syntax", message);
@@ -67,18 +71,29 @@ function parseText(
   // A copy, because a plugin may change the options that it gets.
   const checked = v.safeParse(
     systoleYamlSchema(installation, Object.keys(sections)),
-    structuredClone(yaml.value ?? {}),
+    structuredClone(value ?? {}),
   );
   const issues = [...(checked.issues ?? []), ...Object.values(sections).flatMap((one) => one.issues ?? [])];
-  reportIssues(installation, issues, yaml, problems);
+  reportIssues(installation, issues, yaml, value, problems);
   const unknownKeys = issues
     .filter((one) => pathOf(one).length === 1 && keysInstead(one) && valueAt(yaml.value, ["plugins"]))
     .map((one) => String(pathOf(one)[0]));
   const settings = checked.success ? { resources: {}, ...checked.output } : {};
   const namesNodes = valueAt(yaml.value, ["nodes"]) !== undefined;
   const place: SystoleSettings["place"] = (...path) => yaml.placeOfKey(path);
+  const forNode: SystoleFile["forNode"] = (node) => {
+    const own = checked.success && isMapping(value) ? withOwnSettings(value, node) : value;
+    return own === value ? undefined : parseText(installation, yaml, file, sections, own);
+  };
   return {
-    value: { ...withEverywhere({ settings, place }, problems), namesNodes, yaml, unknownKeys, sections },
+    value: {
+      ...withEverywhere({ settings, place }, problems),
+      namesNodes,
+      yaml,
+      unknownKeys,
+      sections,
+      forNode,
+    },
     problems: problems.found,
   };
 }
@@ -94,6 +109,7 @@ function reportIssues(
   installation: Installation,
   issues: readonly Issue[],
   yaml: YamlText,
+  value: unknown,
   problems: Problems,
 ): void {
   const misspelt = new Set(issues.flatMap(misspeltPaths).map(named));
@@ -110,7 +126,7 @@ function reportIssues(
         `there is no key "${key}" in ${parent}${advice}`,
       );
     } else if (misspelt.has(named(path))) continue;
-    else if (valueAt(yaml.value, path) === undefined)
+    else if (valueAt(value, path) === undefined)
       problems.error(
         yaml.placeOfValue(path),
         "yaml.missing-key",
@@ -121,7 +137,7 @@ function reportIssues(
       const at = quoted ?? path;
       const advice =
         quoted === undefined ? issue.message : "the quotes make it a text; write the number without them";
-      const message = `${named(at)} is ${shown(maskedSetting(at, valueAt(yaml.value, at)))}; ${advice}`;
+      const message = `${named(at)} is ${shown(maskedSetting(at, valueAt(value, at)))}; ${advice}`;
       problems.error(yaml.placeOfValue(at), "yaml.invalid-value", message);
     }
   }

@@ -1,0 +1,46 @@
+// The lock of jobs: a value in the cluster record, which names the job that has it. It is taken by compare-and-set, so of two operators one succeeds.
+// A lock whose job has ended, or has never begun, counts as free.
+import { JOB_LOCK } from "@systole/core";
+import { Clock, parsedJson } from "@systole/core/ports";
+import * as v from "valibot";
+import { timeLimit } from "../../kit/time.js";
+import type { ClusterHandle } from "../../node/control/cluster-handle.js";
+
+const Holder = v.object({ id: v.string(), text: v.string() });
+export type Holder = v.InferOutput<typeof Holder>;
+
+export interface JobLock {
+  holder(): Holder | undefined;
+  /** Replaces the holder that `holder` has just returned. Resolves to why it could not. */
+  set(holder: Holder | undefined): Promise<string | undefined>;
+}
+
+const WRITE_MS = 30_000;
+
+export function holderOf(handle: ClusterHandle): Holder | undefined {
+  const holder = parsedJson(handle.status().policy.record?.values?.[JOB_LOCK]?.value ?? "");
+  return v.is(Holder, holder) ? holder : undefined;
+}
+
+export function lockIn(handle: ClusterHandle, clock: Clock): JobLock {
+  return {
+    holder: () => holderOf(handle),
+    async set(holder) {
+      const { record } = handle.status().policy;
+      if (record === undefined) return undefined;
+      const { version = 0 } = record.values?.[JOB_LOCK] ?? {};
+      const change = {
+        kind: "value",
+        key: JOB_LOCK,
+        version,
+        ...(holder && { value: JSON.stringify(holder) }),
+      } as const;
+      const { ok, reason } = await handle.request(
+        { kind: "record", change, recordOnly: true },
+        timeLimit(clock, WRITE_MS),
+      );
+      // Only a coordinator of 1.2 refuses for that reason, and its own reservation then keeps a second job out.
+      return ok || reason.includes("has no consensus") ? undefined : (holderOf(handle)?.text ?? reason);
+    },
+  };
+}

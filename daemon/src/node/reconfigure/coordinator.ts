@@ -1,0 +1,146 @@
+// Drives decide.ts. It runs on every node, and acts on the living one whose name sorts first. If two take themselves for that one, compare-and-set
+// lets only one of them write.
+import { isSameData } from "@systole/core";
+import { errorText } from "@systole/core/errors";
+import type { RecordConflict } from "@systole/core/ports";
+import { background, pause, unlessAborted, waitFor } from "../../kit/time.js";
+import { livingNodes } from "../peers/living-peers.js";
+import { type Facts, Report, decide, sideToKeep } from "./decide.js";
+import { ask } from "./questions.js";
+import { type Recorded, SharedState, decodeState, isChanging, recordedIn, writeState } from "./revision.js";
+import type { SharedContext } from "./shared-configuration.js";
+
+const LOOK_EVERY_MS = 250;
+const REPORT_MS = 5000;
+/** The pause between two attempts to complete a partial revision. */
+const PARTIAL_MS = 10_000;
+
+/** What the coordinator has gathered about one state of the record. */
+interface Round {
+  readonly encoded: string;
+  readonly reports: Map<string, Report>;
+  readonly asked: Set<string>;
+}
+
+export class Coordinator {
+  private round: Round | undefined;
+  /** Of the candidate whose groups all nodes have. */
+  private adopted:
+    | { readonly id: string; readonly atMs: number; rest: "unasked" | "asked" | "reached" }
+    | undefined;
+  private endPause: () => void = () => undefined;
+
+  constructor(private readonly context: SharedContext) {}
+
+  async run(): Promise<void> {
+    const { machine, handle, signal, log } = this.context;
+    handle.onRecord(() => this.endPause());
+    handle.access.watch(({ kind }) => kind === "node.changed" && this.endPause());
+    while (!signal.aborted) {
+      const { promise: woken, resolve } = Promise.withResolvers<void>();
+      this.endPause = resolve;
+      const limitMs = await this.look().catch((error: unknown) => {
+        log.error("daemon.service.failed", { service: "apply", reason: errorText(error) });
+        return PARTIAL_MS;
+      });
+      await (limitMs === undefined
+        ? unlessAborted(woken, signal)
+        : waitFor(background(machine.clock), woken, { limitMs, signal }));
+    }
+  }
+
+  /** Returns when to look again. Undefined: only after a change of the record or of the nodes. */
+  private async look(): Promise<number | undefined> {
+    const { handle, signal, log } = this.context;
+    const status = handle.status();
+    const [recorded, living] = [recordedIn(status), livingNodes(status)];
+    if (recorded === undefined || living[0] !== status.self) return undefined;
+    const conflict = status.policy.record?.conflicts?.["configuration"];
+    // Any write would end the conflict, and with it the change of the other side.
+    if (conflict !== undefined) return this.endConflict(recorded.state, conflict);
+    if (!isChanging(status)) return recorded.state.current.isPartial ? this.complete(recorded) : undefined;
+
+    const { state } = recorded;
+    const reports = this.gather(recorded, living);
+    const absent = this.context.model().nodes.filter((name) => !living.includes(name));
+    const next = decide(state, {
+      reports,
+      absent,
+      groups: status.policy.groups,
+      ...this.restOf(state, reports),
+    });
+    const isWritten = next !== state && (await writeState(handle, next, recorded, signal)).ok;
+    if (isWritten && next.dropped !== state.dropped)
+      log.warn("daemon.configuration.undone", { reason: next.dropped?.why });
+    return LOOK_EVERY_MS;
+  }
+
+  /** Returns the reports so far, and asks for new ones. A slow node must not delay the decision to drop a change. */
+  private gather({ encoded }: Recorded, living: readonly string[]): Facts["reports"] {
+    if (this.round?.encoded !== encoded) this.round = { encoded, reports: new Map(), asked: new Set() };
+    const { reports, asked } = this.round;
+    for (const node of new Set(living).difference(asked)) {
+      asked.add(node);
+      void ask(this.context, node, { ask: "report" }, Report, { timeoutMs: REPORT_MS }).then(
+        async (answer) => {
+          if (answer.ok && !isSameData(reports.get(node), answer.value)) {
+            reports.set(node, answer.value);
+            this.endPause();
+          }
+          await pause(background(this.context.machine.clock), LOOK_EVERY_MS / 2);
+          asked.delete(node);
+        },
+      );
+    }
+    // The last report of a node that is late may be its last for good.
+    const { silences } = this.context.handle.status();
+    return new Map(
+      living.map((node) => [node, silences?.has(node) === true ? undefined : reports.get(node)]),
+    );
+  }
+
+  /** This node may call the cluster stable before it has heard what the others do about the change. The answer to a barrier waits for them. */
+  private restOf(
+    { candidate }: SharedState,
+    reports: Facts["reports"],
+  ): Pick<Facts, "adoptedMs" | "isAtRest"> {
+    const { machine, handle, signal } = this.context;
+    const id = candidate?.revision.id;
+    const hasAdopted = (report?: Report): boolean => report?.revision === id && report?.state !== "preparing";
+    if (id !== undefined && this.adopted?.id !== id && reports.values().every(hasAdopted))
+      this.adopted = { id, atMs: machine.clock.nowMs(), rest: "unasked" };
+    const { adopted } = this;
+    if (adopted === undefined || adopted.id !== id) return { adoptedMs: -1, isAtRest: false };
+    if (adopted.rest === "unasked") {
+      adopted.rest = "asked";
+      void handle.request({ kind: "record", change: { kind: "barrier" } }, signal).then(({ ok }) => {
+        adopted.rest = ok ? "reached" : "unasked";
+        if (ok) this.endPause();
+      });
+    }
+    const { stable, trials } = handle.status().policy;
+    const isAtRest = adopted.rest === "reached" && stable && trials === undefined;
+    return { adoptedMs: machine.clock.nowMs() - adopted.atMs, isAtRest };
+  }
+
+  private async endConflict(kept: SharedState, { other, base }: RecordConflict): Promise<number | undefined> {
+    const { handle, signal } = this.context;
+    const side =
+      typeof other.value === "string"
+        ? sideToKeep(kept, decodeState(other.value), base === undefined ? undefined : decodeState(base))
+        : undefined;
+    if (side === undefined) return undefined;
+    const change = { kind: "choose", setting: "configuration", side } as const;
+    await handle.request({ kind: "record", change, recordOnly: true }, signal);
+    return LOOK_EVERY_MS;
+  }
+
+  /** The last step of an upgrade from 1.2. It succeeds when every member runs this release. */
+  private async complete(recorded: Recorded): Promise<number> {
+    const { handle, signal, model } = this.context;
+    const { firstRevision } = await import("./first-revision.js");
+    const first = await firstRevision(this.context, recorded.state.current, model().nodes);
+    if (typeof first !== "string") await writeState(handle, { current: first.revision }, recorded, signal);
+    return PARTIAL_MS;
+  }
+}
