@@ -3,7 +3,6 @@ export {
   asciiJson,
   everyNodeBut,
   firstOnes,
-  JOB_LOCK,
   unsupportedRelease,
   contradictionsIn,
   type Contradiction,

@@ -38,7 +38,6 @@ export type {
 } from "./rules/situation.js";
 export { asciiJson } from "./read-json.js";
 export { everyNodeBut, firstOnes } from "./reason.js";
-export { JOB_LOCK } from "./record/change-record.js";
 export { unsupportedRelease } from "./transfer/older-nodes.js";
 export { undisturbed } from "./runner/replacement.js";
 export { predecessors, strays } from "./ownership/groups.js";

@@ -148,3 +148,6 @@ export const EMPTY_RECORD: ClusterRecord = {
   attributes: {},
   failures: {},
 };
+
+/** The key of the value that names the job which has the lock. */
+export const JOB_LOCK = "systole/job";

@@ -23,7 +23,7 @@ import { answerToStop, StopSignals } from "./host/daemon-stop.js";
 import { NewcomerFile } from "./reconfigure/newcomer-file.js";
 import { isSucceeded, replaceDaemon } from "./host/replace-daemon.js";
 import { Systemd } from "./host/systemd.js";
-import { Journal } from "./journal/journal.js";
+import type { Journal } from "./journal/journal.js";
 import {
   type RunOptions,
   Surroundings,
@@ -44,7 +44,7 @@ import {
 } from "./parts.js";
 import { newAlert } from "./problems/problems.js";
 import { DaemonServices } from "./peers/daemon-services.js";
-import { Reloads } from "./reconfigure/reload.js";
+import type { Reloads } from "./reconfigure/reload.js";
 import { SecretFiles } from "./reconfigure/secret-files.js";
 import { startingConfiguration } from "./reconfigure/starting-configuration.js";
 

@@ -156,8 +156,9 @@ it("deletes a node with its key and its requests, and lets its machine replace a
   await mike.must("ban web delta");
   replace(charlie, /$/, "defaults: { failure-timeout: 7m }\n");
   expect(await ask(bravo, "node delete delta")).toMatchObject(DONE);
-  // A file with an edit that was not applied keeps the edit, and loses the node.
-  await cluster.until(() => !textOf(charlie).includes("delta"));
+  // A file with an edit that was not applied keeps the edit, and does not bring the node back.
+  expect(await ask(charlie, "apply")).toMatchObject(failed("has changed nodes.delta"));
+  charlie.write(YAML, `${textOf(mike)}defaults: { failure-timeout: 7m }\n`);
   expect(await charlie.must("apply")).not.toContain("delta");
   await cluster.until(() => textOf(mike).includes("failure-timeout: 7m"));
   expect(await ask(delta, INIT)).toMatchObject(failed("deleted"));

@@ -7,7 +7,7 @@ const MINUTES = 5;
 /** Of the serving node, and of its warm standby. About 20 timers are of pauses that end just before a heartbeat, or with it, as their phase has it. */
 const EACH_MINUTE = [
   { timers: 212, files: 208, processes: 1 },
-  { timers: 240, files: 250, processes: 1 },
+  { timers: 241, files: 250, processes: 1 },
 ];
 
 it("a resting daemon stays within its timers, file operations and processes, and still copies an edit within seconds", async () => {

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { daemons } from "./in-test.js";
 import { installScript } from "./machine/scripts.js";
-import { set, stop } from "./operator.js";
+import { set, stop, when } from "./operator.js";
 import { ADDRESS } from "./simulated-daemons.js";
 
 it("waits for the check of each resource, and reports a group that has stopped", async () => {
@@ -24,7 +24,7 @@ it("waits for the check of each resource, and reports a group that has stopped",
   );
 });
 
-it("is refused, like `check`, while the file of a password is not UTF-8", async () => {
+it("does not use an edit of a password, which `check` and `apply` refuse if it is not UTF-8", async () => {
   const { alpha } = await daemons(1);
   alpha.write("/etc/ha.d/token", "Bearer pass\n", 0o600);
   set(alpha, {
@@ -33,7 +33,9 @@ it("is refused, like `check`, while the file of a password is not UTF-8", async 
   await alpha.must("apply");
   alpha.files.write("/etc/ha.d/token", Buffer.from("\uFEFFBearer pass\n", "utf16le"), { mode: 0o600 });
   await expect(alpha.must("check")).rejects.toThrow(/token cannot be read: it is not UTF-8/);
-  await expect(alpha.must("restart-daemon")).rejects.toThrow(/the configuration has errors/);
+  await expect(alpha.must("apply")).rejects.toThrow(/token cannot be read: it is not UTF-8/);
+  await alpha.must("restart-daemon");
+  expect(alpha.read("/run/systole/applied/etc/ha.d/token")).toBe("Bearer pass\n");
 });
 
 it("gives the reason if the installed program cannot check the configuration", async () => {
@@ -52,11 +54,11 @@ it("fails when the new daemon has begun anew", async () => {
   await expect(alpha.must("restart-daemon")).rejects.toThrow(/with 1:\n.*started too late/);
 });
 
-it("leaves no examination running if the new daemon is stopped at once", async () => {
+it("leaves no examination running if the daemon is stopped meanwhile", async () => {
   const cluster = await daemons(2, { hasSystemd: false });
   const { alpha } = cluster;
-  void alpha.systole("restart-daemon");
-  await cluster.until(() => alpha.process("examine-configuration") !== undefined);
+  void alpha.systole("plan");
+  await when(alpha, () => alpha.process("examine-configuration") !== undefined);
   alpha.process("examine-configuration")?.block();
   await stop(alpha);
   expect(alpha.process("examine-configuration")).toBeUndefined();

@@ -81,6 +81,8 @@ describe("the published code", () => {
       // These two concern Node's loader and its asynchronous contexts, of which a real process has only one.
       "daemon/src/node/plugins/own-sdk.ts",
       "daemon/src/node/plugins/plugin-context.ts",
+      // A memo again.
+      "daemon/src/node/reconfigure/revision.ts",
     ]);
   });
 

@@ -3,11 +3,11 @@
 //
 // Every write survives a merge, so a coordinator that is about to lose its quorum, or to be fenced, should make none. It calls the roll first.
 import { eventEffect } from "../../events/index.js";
+import { JOB_LOCK } from "../../ports/cluster-record.js";
 import type { PolicyOutput, RecordStamp } from "../../ports/index.js";
 import { Fetches } from "../consensus/fetches.js";
 import { RECORD_LIMITS } from "../limits.js";
 import { ifValid } from "../read-json.js";
-import { JOB_LOCK } from "./change-record.js";
 import { readChange } from "./read-record.js";
 import { type Asked, type Decision, Draft, type Judge } from "./draft.js";
 import {

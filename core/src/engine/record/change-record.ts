@@ -19,9 +19,6 @@ import {
   withSettings,
 } from "./settings.js";
 
-/** The key of the value that names the job which has the lock. */
-export const JOB_LOCK = "systole/job";
-
 /** Why a change cannot be made, regardless of the rules of placement. Undefined: it can. */
 export function obstacle(record: ClusterRecord, change: RecordChange): string | undefined {
   switch (change.kind) {

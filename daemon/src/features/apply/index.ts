@@ -1,5 +1,5 @@
 // Changes the configuration of a running cluster.
-import { Feature } from "../../node/feature.js";
+import type { Feature } from "../../node/feature.js";
 import { commands } from "./commands.js";
 
 export const apply: Feature = {

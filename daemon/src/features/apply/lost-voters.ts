@@ -2,11 +2,11 @@
 import type { ClusterModel } from "@systole/core";
 import type { Machine } from "../../kit/machine.js";
 import type { GivenFile } from "../../node/config/config-file.js";
+import { failoverSentence, quorumSentence } from "../../node/config/quorum-sentence.js";
 import { readConfig } from "../../node/config/read-config.js";
-import { valueAt } from "../../node/config/systole-yaml/reader.js";
+import { valueAt } from "../../node/config/systole-yaml/plain-settings.js";
 import { ownStatus } from "../../node/control/control-client.js";
-import { InUse } from "../../node/reconfigure/questions.js";
-import { loadQuorumSentence } from "../nodes/index.js";
+import type { InUse } from "../../node/reconfigure/questions.js";
 
 /** Undefined: the file keeps them all. */
 export async function lostVotersText(
@@ -27,7 +27,6 @@ export async function lostVotersText(
   const [before, after] = [await modelOf(running.text), await modelOf(file.text)];
   if (before === undefined || after === undefined || outsideVoters(after) >= outsideVoters(before))
     return undefined;
-  const { failoverSentence, quorumSentence } = await loadQuorumSentence();
   const ofDatabase =
     status.replication === undefined ? "" : failoverSentence(after, outsideVoters(after) > 0);
   const sentences = ofDatabase.includes(quorumSentence(after))

@@ -8,8 +8,8 @@ import { readConfigFile, shownLine, splitLines } from "../../node/config/config-
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import { PROBLEM_CODES, type Problem } from "../../node/config/problem.js";
 import { readYaml } from "../../node/config/systole-yaml/reader.js";
-import { PlanDocument, type PlanStep } from "../../node/control/answer-schema.js";
-import { SettingChange } from "../../node/reconfigure/change-log.js";
+import type { PlanDocument, PlanStep } from "../../node/control/answer-schema.js";
+import type { SettingChange } from "../../node/reconfigure/change-log.js";
 
 const COLOURS = {
   start: "green",

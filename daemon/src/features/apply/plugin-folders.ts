@@ -11,7 +11,7 @@ import type { DaemonContext, DaemonTask } from "../../node/peers/service.js";
 import { isPath, packedPlace, withParents } from "../../node/plugins/locate-plugin.js";
 import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { entriesIn, inSubprocess, pruneArchives } from "../../node/reconfigure/plugin-copies.js";
-import { InUse } from "../../node/reconfigure/questions.js";
+import type { InUse } from "../../node/reconfigure/questions.js";
 
 /** Returns `text` with the digests of its folders. A folder that the daemons have loaded as it is stays so until it `hasNewCode`. */
 export async function withPackedFolders(

@@ -14,7 +14,7 @@ import { type OperateOptions, requestOperation } from "../../node/control/operat
 import type { Operation } from "../../node/control/protocol.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import { StepFailure } from "../../node/peers/every-node.js";
-import { InUse, Progress, Question, SERVICE, Ticket } from "../../node/reconfigure/questions.js";
+import { InUse, Progress, type Question, SERVICE, Ticket } from "../../node/reconfigure/questions.js";
 import { isCollision } from "../../node/reconfigure/revision.js";
 import { fingerprintOf } from "../../node/reconfigure/start-settings.js";
 

@@ -4,7 +4,7 @@ import { errorText } from "@systole/core/errors";
 import { EXIT_CODES, exitCodeOf, refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import type { Terminal } from "../../kit/terminal.js";
-import { type GivenFile } from "../../node/config/config-file.js";
+import type { GivenFile } from "../../node/config/config-file.js";
 import { filesNamedIn } from "../../node/config/named-files.js";
 import { type OperateOptions, printResult } from "../../node/control/operate.js";
 import { type SettingChange, reversed } from "../../node/reconfigure/change-log.js";

@@ -1,6 +1,6 @@
 // How commands and workers reach the copies of the job: read the newest, take the lock, write a change, and follow the progress.
 import { advised } from "@systole/core/command-lines";
-import { type Clock } from "@systole/core/ports";
+import type { Clock } from "@systole/core/ports";
 import { EXIT_CODES, refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { randomUuid } from "../../kit/random.js";

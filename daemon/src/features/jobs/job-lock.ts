@@ -1,7 +1,6 @@
 // The lock of jobs: a value in the cluster record, which names the job that has it. It is taken by compare-and-set, so of two operators one succeeds.
 // A lock whose job has ended, or has never begun, counts as free.
-import { JOB_LOCK } from "@systole/core";
-import { Clock, parsedJson } from "@systole/core/ports";
+import { type Clock, JOB_LOCK, parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import { timeLimit } from "../../kit/time.js";
 import type { ClusterHandle } from "../../node/control/cluster-handle.js";

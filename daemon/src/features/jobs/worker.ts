@@ -10,7 +10,7 @@ import type { Machine } from "../../kit/machine.js";
 import { shortfallOf } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { changed, isNewer, procedureOf, STEP_MS, type Job, type JobChange } from "./job.js";
-import { JobClient } from "./job-client.js";
+import type { JobClient } from "./job-client.js";
 import { ownersIn, placedIn, SETTLE_MS, type WorkerHost, type Owners } from "./worker-host.js";
 
 /** Time for a daemon that was killed to start again. */

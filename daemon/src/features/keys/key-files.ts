@@ -17,7 +17,8 @@ import { askDaemon } from "../../node/control/control-client.js";
 import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
-import { settingsOf, valueAt } from "../../node/config/systole-yaml/reader.js";
+import { valueAt } from "../../node/config/systole-yaml/plain-settings.js";
+import { settingsOf } from "../../node/config/systole-yaml/reader.js";
 
 export interface NewKeyOptions {
   readonly haDir: string;

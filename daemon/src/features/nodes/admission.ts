@@ -32,7 +32,7 @@ import { loadFirstCopy } from "../sync/index.js";
 import type { Guest } from "./invitations.js";
 import { expected, FromMachine, type Hello, type Invitation } from "./join-messages.js";
 import { offerFor } from "./offer.js";
-import { hasQuorum } from "./quorum-sentence.js";
+import { hasQuorum } from "../../node/config/quorum-sentence.js";
 
 /** Time limit for each change of the cluster. */
 const STEP_MS = 60_000;

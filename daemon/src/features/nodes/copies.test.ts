@@ -3,7 +3,7 @@ import type { ClusterModel } from "@systole/core";
 import { expect, it } from "vitest";
 import type { Copy } from "../../node/status/replication-schema.js";
 import { isIndispensable } from "./copies.js";
-import { failoverSentence } from "./quorum-sentence.js";
+import { failoverSentence } from "../../node/config/quorum-sentence.js";
 
 const PRIMARY: Copy = { node: "", state: "primary", isCurrent: true, isSynchronous: false, mayLead: true };
 const STANDBY: Copy = { ...PRIMARY, state: "following" };

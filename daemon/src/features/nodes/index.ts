@@ -25,8 +25,7 @@ export const loadFounding = async () => ({
   ...(await import("./new-node.js")),
   ...(await import("./outcome.js")),
   ...(await import("./edit-members.js")),
-  ...(await import("./quorum-sentence.js")),
+  ...(await import("../../node/config/quorum-sentence.js")),
 });
 
 export const loadCopies = () => import("./copies.js");
-export const loadQuorumSentence = () => import("./quorum-sentence.js");

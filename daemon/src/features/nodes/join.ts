@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { advised } from "@systole/core/command-lines";
 import { type KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
-import { type ClusterModel } from "@systole/core";
+import type { ClusterModel } from "@systole/core";
 import { errnoOf, errorText } from "@systole/core/ports";
 import { unknownOutcome } from "../../kit/exit-codes.js";
 import type { Socket, Machine, System } from "../../kit/machine.js";
@@ -20,7 +20,8 @@ import { DEFAULT_UDP_PORT } from "../../node/config/cluster-settings.js";
 import { factsOf } from "../../node/config/machine-facts.js";
 import { keyDirectory } from "../../node/config/security.js";
 import { selfName } from "../../node/config/self-name.js";
-import { readYaml, valueAt } from "../../node/config/systole-yaml/reader.js";
+import { valueAt } from "../../node/config/systole-yaml/plain-settings.js";
+import { readYaml } from "../../node/config/systole-yaml/reader.js";
 import { NewcomerFile } from "../../node/reconfigure/newcomer-file.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import { fetchPlugin, missingAmong, outsideEntriesIn } from "../../node/reconfigure/plugin-copies.js";
@@ -35,7 +36,7 @@ import { type DataOptions, JoiningServices } from "./joining-services.js";
 import { NewNode } from "./new-node.js";
 import { firstMedium } from "./offer.js";
 import { type Outcome, report } from "./outcome.js";
-import { quorumSentence } from "./quorum-sentence.js";
+import { quorumSentence } from "../../node/config/quorum-sentence.js";
 import { checkedToken, tokensIn } from "./tokens.js";
 
 export interface JoinOptions extends DataOptions {

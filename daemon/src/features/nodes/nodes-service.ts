@@ -14,7 +14,7 @@ import { Admission, type Members, pendingJoin } from "./admission.js";
 import { type Guest, Invitations, newToken } from "./invitations.js";
 import type { Invitation } from "./join-messages.js";
 import { firstMedium } from "./offer.js";
-import { failoverSentence, hasQuorum, quorumSentence } from "./quorum-sentence.js";
+import { failoverSentence, hasQuorum, quorumSentence } from "../../node/config/quorum-sentence.js";
 import { TOKEN_MS } from "./tokens.js";
 
 const TICKET = { forMs: 30_000, pulseMs: 1000 } as const;

@@ -1,12 +1,12 @@
 // Takes an operator's move back if a group that peers reached before is unreachable after it. The daemon does it, not the command, because the
 // operator's connection may go through that address.
 import { logEvent, newEvent } from "@systole/core/events";
-import {
-  type ClusterRecord,
-  type GroupView,
-  type OperatorRequest,
-  type RecordChange,
-  type RecordedWish,
+import type {
+  ClusterRecord,
+  GroupView,
+  OperatorRequest,
+  RecordChange,
+  RecordedWish,
 } from "@systole/core/ports";
 import { background, timeLimit, pause } from "../../kit/time.js";
 import type { Answer } from "../../node/control/cluster-handle.js";

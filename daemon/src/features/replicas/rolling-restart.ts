@@ -7,7 +7,7 @@
 //
 // Invariant: a step begins only when all copies follow, and a failover is as safe as at the beginning. With `--node`, only that copy is restarted.
 import { advised } from "@systole/core/command-lines";
-import { type OperatorRequest, type RecordChange } from "@systole/core/ports";
+import type { OperatorRequest, RecordChange } from "@systole/core/ports";
 import { timeLimit, pause } from "../../kit/time.js";
 import { newAuthor } from "../../node/control/author.js";
 import { checked } from "../../node/control/call-answers.js";

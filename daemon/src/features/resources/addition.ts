@@ -2,7 +2,8 @@
 import { type ClusterModel, isSameData } from "@systole/core";
 import type { Machine, System } from "../../kit/machine.js";
 import { looksLikeAddress } from "../../node/config/resolve-resource.js";
-import { settingsOf, valueAt } from "../../node/config/systole-yaml/reader.js";
+import { valueAt } from "../../node/config/systole-yaml/plain-settings.js";
+import { settingsOf } from "../../node/config/systole-yaml/reader.js";
 import { pluginAgentsOf } from "../../node/plugins/lone-providers.js";
 import { type Proposal, proposalsFor, replicatedIn } from "../../node/plugins/lone-setup.js";
 import { withSettings } from "../../node/reconfigure/edit-settings.js";

@@ -2,7 +2,8 @@
 import { isSameData } from "@systole/core";
 import { shownName } from "../../kit/secret-names.js";
 import { looksLikeAddress } from "../../node/config/resolve-resource.js";
-import { isMapping, settingsOf, valueAt } from "../../node/config/systole-yaml/reader.js";
+import { isMapping, valueAt } from "../../node/config/systole-yaml/plain-settings.js";
+import { settingsOf } from "../../node/config/systole-yaml/reader.js";
 import { type SettingsDraft, withSettings } from "../../node/reconfigure/edit-settings.js";
 
 interface WrittenGroup {

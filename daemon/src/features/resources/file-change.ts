@@ -18,7 +18,7 @@ import { askDaemon, ownStatus } from "../../node/control/control-client.js";
 import { type OperateOptions, printResult, type Result } from "../../node/control/operate.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { REPLACES } from "../../node/reconfigure/plan-document.js";
-import { InUse } from "../../node/reconfigure/questions.js";
+import type { InUse } from "../../node/reconfigure/questions.js";
 import { fingerprintOf } from "../../node/reconfigure/start-settings.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRequestApply } from "../apply/index.js";

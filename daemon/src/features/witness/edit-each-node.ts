@@ -6,7 +6,7 @@ import { pause, timeLimit } from "../../kit/time.js";
 import type { OperateOptions } from "../../node/control/operate.js";
 import { askNode, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { StepFailure, inSteps } from "../../node/peers/every-node.js";
-import { WitnessEdit } from "../../node/reconfigure/quorum-edits.js";
+import type { WitnessEdit } from "../../node/reconfigure/quorum-edits.js";
 import type { WitnessQuestion } from "./witness-service.js";
 
 const LOOK_EVERY_MS = 500;

@@ -2,7 +2,7 @@
 import type { ClusterModel } from "@systole/core";
 import type { Parts } from "@systole/core/parts";
 import type { Logger } from "@systole/core/ports";
-import * as v from "valibot";
+import type * as v from "valibot";
 import type { Machine } from "../../kit/machine.js";
 import { ownToken } from "../../kit/token.js";
 import { type NodeAnswer, failure } from "../control/call-answers.js";

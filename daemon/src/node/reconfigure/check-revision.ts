@@ -13,10 +13,10 @@ import { fetchRevision } from "./fetch-revision.js";
 import { takenAddresses } from "./new-addresses.js";
 import { failingMonitors } from "./new-monitors.js";
 import { unreachedNodes } from "./node-addresses.js";
-import { CheckQuestion, Checked, ask } from "./questions.js";
-import { Revision } from "./revision.js";
+import { type CheckQuestion, type Checked, ask } from "./questions.js";
+import type { Revision } from "./revision.js";
 import { sharedAmong } from "./secret-files.js";
-import type { SharedContext } from "./shared-configuration.js";
+import type { SharedContext } from "./shared-context.js";
 import { fingerprintOf } from "./start-settings.js";
 
 /** Requests for one revision that come within this time get one answer, as when a tool runs `apply` on all nodes at once. */

@@ -19,13 +19,13 @@ import { withoutSettings, SECTION } from "../config/feature-settings.js";
 import { Problems, WHOLE_FILE, type Position, type Problem } from "../config/problem.js";
 import type { GoodConfig, LoadedConfig, LoadOptions } from "../config/read-config.js";
 import type { UsableKeys } from "../config/signing-keys.js";
-import type { Settings } from "../config/systole-yaml/reader.js";
+import type { Settings } from "../config/systole-yaml/plain-settings.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
-import { type SettingChange, LoggedChange } from "./change-log.js";
+import type { SettingChange, LoggedChange } from "./change-log.js";
 import type { ListedNodes } from "./edit-systole-yaml.js";
 import type { GroupChange } from "./group-changes.js";
 import type { Mixing } from "./mixed-settings.js";
-import { Revision } from "./revision.js";
+import type { Revision } from "./revision.js";
 import type { Digests } from "./secret-files.js";
 
 /** The configuration that a daemon runs with. */

@@ -7,8 +7,15 @@ import { background, pause, unlessAborted, waitFor } from "../../kit/time.js";
 import { livingNodes } from "../peers/living-peers.js";
 import { type Facts, Report, decide, sideToKeep } from "./decide.js";
 import { ask } from "./questions.js";
-import { type Recorded, SharedState, decodeState, isChanging, recordedIn, writeState } from "./revision.js";
-import type { SharedContext } from "./shared-configuration.js";
+import {
+  type Recorded,
+  type SharedState,
+  decodeState,
+  isChanging,
+  recordedIn,
+  writeState,
+} from "./revision.js";
+import type { SharedContext } from "./shared-context.js";
 
 const LOOK_EVERY_MS = 250;
 const REPORT_MS = 5000;
@@ -22,12 +29,16 @@ interface Round {
   readonly asked: Set<string>;
 }
 
+/** The candidate whose groups all nodes have. */
+interface Adopted {
+  readonly id: string;
+  readonly atMs: number;
+  rest: "unasked" | "asked" | "reached";
+}
+
 export class Coordinator {
   private round: Round | undefined;
-  /** Of the candidate whose groups all nodes have. */
-  private adopted:
-    | { readonly id: string; readonly atMs: number; rest: "unasked" | "asked" | "reached" }
-    | undefined;
+  private adopted: Adopted | undefined;
   private endPause: () => void = () => undefined;
 
   constructor(private readonly context: SharedContext) {}
@@ -79,19 +90,7 @@ export class Coordinator {
   private gather({ encoded }: Recorded, living: readonly string[]): Facts["reports"] {
     if (this.round?.encoded !== encoded) this.round = { encoded, reports: new Map(), asked: new Set() };
     const { reports, asked } = this.round;
-    for (const node of new Set(living).difference(asked)) {
-      asked.add(node);
-      void ask(this.context, node, { ask: "report" }, Report, { timeoutMs: REPORT_MS }).then(
-        async (answer) => {
-          if (answer.ok && !isSameData(reports.get(node), answer.value)) {
-            reports.set(node, answer.value);
-            this.endPause();
-          }
-          await pause(background(this.context.machine.clock), LOOK_EVERY_MS / 2);
-          asked.delete(node);
-        },
-      );
-    }
+    for (const node of new Set(living).difference(asked)) void this.askForReport(node, this.round);
     // The last report of a node that is late may be its last for good.
     const { silences } = this.context.handle.status();
     return new Map(
@@ -99,28 +98,41 @@ export class Coordinator {
     );
   }
 
+  private async askForReport(node: string, { reports, asked }: Round): Promise<void> {
+    asked.add(node);
+    const answer = await ask(this.context, node, { ask: "report" }, Report, { timeoutMs: REPORT_MS });
+    if (answer.ok && !isSameData(reports.get(node), answer.value)) {
+      reports.set(node, answer.value);
+      this.endPause();
+    }
+    await pause(background(this.context.machine.clock), LOOK_EVERY_MS / 2);
+    asked.delete(node);
+  }
+
   /** This node may call the cluster stable before it has heard what the others do about the change. The answer to a barrier waits for them. */
   private restOf(
     { candidate }: SharedState,
     reports: Facts["reports"],
   ): Pick<Facts, "adoptedMs" | "isAtRest"> {
-    const { machine, handle, signal } = this.context;
+    const { machine, handle } = this.context;
     const id = candidate?.revision.id;
     const hasAdopted = (report?: Report): boolean => report?.revision === id && report?.state !== "preparing";
     if (id !== undefined && this.adopted?.id !== id && reports.values().every(hasAdopted))
       this.adopted = { id, atMs: machine.clock.nowMs(), rest: "unasked" };
     const { adopted } = this;
     if (adopted === undefined || adopted.id !== id) return { adoptedMs: -1, isAtRest: false };
-    if (adopted.rest === "unasked") {
-      adopted.rest = "asked";
-      void handle.request({ kind: "record", change: { kind: "barrier" } }, signal).then(({ ok }) => {
-        adopted.rest = ok ? "reached" : "unasked";
-        if (ok) this.endPause();
-      });
-    }
+    if (adopted.rest === "unasked") void this.awaitRest(adopted);
     const { stable, trials } = handle.status().policy;
     const isAtRest = adopted.rest === "reached" && stable && trials === undefined;
     return { adoptedMs: machine.clock.nowMs() - adopted.atMs, isAtRest };
+  }
+
+  private async awaitRest(adopted: Adopted): Promise<void> {
+    const { handle, signal } = this.context;
+    adopted.rest = "asked";
+    const { ok } = await handle.request({ kind: "record", change: { kind: "barrier" } }, signal);
+    adopted.rest = ok ? "reached" : "unasked";
+    if (ok) this.endPause();
   }
 
   private async endConflict(kept: SharedState, { other, base }: RecordConflict): Promise<number | undefined> {

@@ -17,7 +17,7 @@
 import type { GroupView } from "@systole/core/ports";
 import * as v from "valibot";
 import { lostAmong, whyUnserved } from "./lost-groups.js";
-import { type Candidate, Revision, SharedState, goalOf } from "./revision.js";
+import { type Candidate, type Revision, type SharedState, goalOf } from "./revision.js";
 
 /** What a node says about the revision that the record wants it to run. */
 export const Report = v.object({

@@ -19,7 +19,7 @@ import type { NewcomerFile, NewcomerKind } from "./newcomer-file.js";
 import type { ListedNodes } from "./edit-systole-yaml.js";
 import type { StopDeleted } from "./propose.js";
 import type { RunningConfiguration } from "./running-configuration.js";
-import { SharedConfiguration } from "./shared-configuration.js";
+import type { SharedConfiguration } from "./shared-configuration.js";
 
 interface NodeEditsInit {
   readonly handle: ClusterHandle;

@@ -1,6 +1,7 @@
 // Changes single settings in the text of a systole.yaml. A change works on plain data, and the editor finds the lines for it.
 import { rewritten } from "../config/systole-yaml/editor.js";
-import { isMapping, type Path, type Settings, settingsOf, valueAt } from "../config/systole-yaml/reader.js";
+import { isMapping, type Path, type Settings, valueAt } from "../config/systole-yaml/plain-settings.js";
+import { settingsOf } from "../config/systole-yaml/reader.js";
 
 /** Settings that are being changed. */
 export class SettingsDraft {

@@ -1,8 +1,9 @@
 // Reads the nodes in the text of a systole.yaml, and adds or removes some. Comments stay.
 import { isSameData } from "@systole/core";
 import { isRecord } from "@systole/core/ports";
-import { type Settings, settingsOf } from "../config/systole-yaml/reader.js";
-import { SettingChange } from "./change-log.js";
+import type { Settings } from "../config/systole-yaml/plain-settings.js";
+import { settingsOf } from "../config/systole-yaml/reader.js";
+import type { SettingChange } from "./change-log.js";
 import { type SettingsDraft, withSettings } from "./edit-settings.js";
 
 export { type Settings, settingsOf };

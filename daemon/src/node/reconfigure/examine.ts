@@ -20,7 +20,7 @@ import {
 } from "../config/read-config.js";
 import { keysOf, readAuthKeys, type UsableKeys } from "../config/signing-keys.js";
 import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
-import { valueAt } from "../config/systole-yaml/reader.js";
+import { valueAt } from "../config/systole-yaml/plain-settings.js";
 import { failureOnTrial } from "../plugins/lone-providers.js";
 import {
   misencodedSecrets,
@@ -28,7 +28,7 @@ import {
   reloadedResources,
   unfitResources,
 } from "../plugins/plugin-problems.js";
-import { SettingChange } from "./change-log.js";
+import type { SettingChange } from "./change-log.js";
 import { pluginsWithNewCode } from "./changed-code.js";
 import {
   BY_KEYS,

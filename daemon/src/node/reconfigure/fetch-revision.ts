@@ -7,9 +7,9 @@ import { SecretInbox, boxFor } from "../peers/secret-box.js";
 import { builtInPlugin } from "../plugins/load-plugins.js";
 import { fetchPlugin, missingAmong, outsideEntriesIn, pruneArchives } from "./plugin-copies.js";
 import { Secrets, ask } from "./questions.js";
-import { Revision } from "./revision.js";
+import type { Revision } from "./revision.js";
 import type { Digests } from "./secret-files.js";
-import type { SharedContext } from "./shared-configuration.js";
+import type { SharedContext } from "./shared-context.js";
 
 /** Packing a large folder takes a while. */
 const COPY_MS = 60_000;

@@ -4,14 +4,15 @@ import { join } from "node:path";
 import { isSameData } from "@systole/core";
 import type { Installation } from "../../kit/machine.js";
 import { randomUuid } from "../../kit/random.js";
-import { overrideIn } from "../config/systole-yaml/overrides.js";
-import { settingsOf, type Settings } from "../config/systole-yaml/reader.js";
-import { SettingChange } from "./change-log.js";
+import { overrideIn } from "../config/systole-yaml/own-settings.js";
+import type { Settings } from "../config/systole-yaml/plain-settings.js";
+import { settingsOf } from "../config/systole-yaml/reader.js";
+import type { SettingChange } from "./change-log.js";
 import { SettingsDraft } from "./edit-settings.js";
 import { Own, ask, whyUnanswered } from "./questions.js";
-import { Revision } from "./revision.js";
+import type { Revision } from "./revision.js";
 import type { Digests } from "./secret-files.js";
-import type { SharedContext } from "./shared-configuration.js";
+import type { SharedContext } from "./shared-context.js";
 import { differences, startSettingsFor, withChanges } from "./start-settings.js";
 
 export interface FirstRevision {

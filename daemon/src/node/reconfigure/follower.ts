@@ -12,14 +12,14 @@ import { errorText } from "@systole/core/errors";
 import { Mutex } from "@systole/core/ports";
 import { type Cancel, after, background, waitFor } from "../../kit/time.js";
 import { newAlert } from "../problems/problems.js";
-import { Report, wantedIn } from "./decide.js";
+import { type Report, wantedIn } from "./decide.js";
 import { fetchRevision } from "./fetch-revision.js";
 import { fitnessOf, heardPeers, judge } from "./new-daemon.js";
 import { type Probation, ProbationFile } from "./probation-file.js";
-import { RevisionKeeper } from "./revision-keeper.js";
-import { type Candidate, Revision, SharedState, recordedIn, writeState } from "./revision.js";
+import type { RevisionKeeper } from "./revision-keeper.js";
+import { type Candidate, type Revision, type SharedState, recordedIn, writeState } from "./revision.js";
 import type { PendingRestart } from "./running-configuration.js";
-import type { SharedContext } from "./shared-configuration.js";
+import type { SharedContext } from "./shared-context.js";
 import type { StartingConfiguration } from "./starting-configuration.js";
 import type { StoredState } from "./stored-state.js";
 

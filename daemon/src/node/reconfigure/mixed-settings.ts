@@ -1,8 +1,8 @@
 // While one daemon after the other is replaced, old and new start settings meet. This tells when that is safe. Pure.
 import { type ClusterModel, isSameData } from "@systole/core";
 import type { MembershipTimings } from "@systole/core/ports";
-import { valueAt, type Settings } from "../config/systole-yaml/reader.js";
-import { SettingChange } from "./change-log.js";
+import { valueAt, type Settings } from "../config/systole-yaml/plain-settings.js";
+import type { SettingChange } from "./change-log.js";
 
 /** A node must get so many messages of a peer within its deadtime, so that a lost one is no death. */
 const LEAST_MESSAGES = 3;

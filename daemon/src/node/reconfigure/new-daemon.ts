@@ -6,13 +6,13 @@ import { isInCloud } from "../config/model-plugins.js";
 import { livingPeers } from "../peers/living-peers.js";
 import { shortfallOf } from "../status/replication.js";
 import { type ClusterStatus, statusDocument } from "../status/status-document.js";
-import { StatusDocument } from "../status/status-schema.js";
+import type { StatusDocument } from "../status/status-schema.js";
 import { Report } from "./decide.js";
 import { type PluginTrial, pluginTrial } from "./plugin-trial.js";
-import { Fitness } from "./probation-file.js";
+import type { Fitness } from "./probation-file.js";
 import { ask } from "./questions.js";
 import type { PendingRestart } from "./running-configuration.js";
-import type { SharedContext } from "./shared-configuration.js";
+import type { SharedContext } from "./shared-context.js";
 import { isSecretFile } from "./start-settings.js";
 
 /** After this time a link or a quorum that does not work is taken for broken. A new witness needs one lease. */

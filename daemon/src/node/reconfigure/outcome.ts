@@ -5,12 +5,12 @@ import { livingNodes, unheardNodes } from "../peers/living-peers.js";
 import { readChanges } from "./change-log.js";
 import type { Examined } from "./configuration-change.js";
 import { Report } from "./decide.js";
-import { Follower } from "./follower.js";
+import type { Follower } from "./follower.js";
 import { whyUnserved } from "./lost-groups.js";
 import { isOfStart } from "./plan-document.js";
-import { Ticket, ask } from "./questions.js";
-import { SharedState, goalOf } from "./revision.js";
-import type { SharedContext } from "./shared-configuration.js";
+import { type Ticket, ask } from "./questions.js";
+import { type SharedState, goalOf } from "./revision.js";
+import type { SharedContext } from "./shared-context.js";
 import { fingerprintOf, namesOf } from "./start-settings.js";
 import type { Answer } from "../control/cluster-handle.js";
 

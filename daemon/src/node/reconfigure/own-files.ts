@@ -5,12 +5,13 @@ import { isSameData } from "@systole/core";
 import { parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import { orUndefined } from "../../kit/or-undefined.js";
+import type { DaemonContext } from "../peers/service.js";
 import { newAlert } from "../problems/problems.js";
 import { readChanges } from "./change-log.js";
-import { Own } from "./questions.js";
+import type { Own } from "./questions.js";
 import { replaceConfiguration } from "./replace-configuration.js";
-import { SharedState, isChanging } from "./revision.js";
-import type { SharedContext } from "./shared-configuration.js";
+import { type SharedState, isChanging } from "./revision.js";
+import type { RunningConfiguration } from "./running-configuration.js";
 import { fingerprintOf } from "./start-settings.js";
 import { agreedPath } from "./stored-state.js";
 
@@ -26,6 +27,12 @@ const Notes = v.object({
 });
 type Notes = v.InferOutput<typeof Notes>;
 
+export interface FilesContext extends DaemonContext {
+  readonly configuration: RunningConfiguration;
+  /** Aborts when this node has left the cluster. */
+  readonly signal: AbortSignal;
+}
+
 export class OwnFiles {
   /** The names of those with edits. */
   edited: readonly string[] = [];
@@ -33,7 +40,7 @@ export class OwnFiles {
   private state: SharedState | undefined;
   private readonly notesPath: string;
 
-  constructor(private readonly context: Omit<SharedContext, "ownFiles">) {
+  constructor(private readonly context: FilesContext) {
     const { machine, handle, directories, configuration, signal } = context;
     const { files } = machine;
     this.notesPath = join(directories.state, "own-files");

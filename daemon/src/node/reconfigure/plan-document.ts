@@ -5,7 +5,7 @@ import { groupBy } from "../../kit/group-by.js";
 import type { PlanDocument, PlanStep } from "../control/answer-schema.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import { replicationOf } from "../status/replication.js";
-import { SettingChange } from "./change-log.js";
+import type { SettingChange } from "./change-log.js";
 import { obstaclesInCluster, type Change, type Examined } from "./configuration-change.js";
 import type { GroupChange } from "./group-changes.js";
 import { maskedChange } from "./masked-change.js";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { RunningPlugin } from "../control/cluster-handle.js";
 import { newAlert } from "../problems/problems.js";
-import { SettingChange } from "./change-log.js";
+import type { SettingChange } from "./change-log.js";
 import { pluginChanges } from "./plugin-changes.js";
 import { pluginTrial, type PluginTrial } from "./plugin-trial.js";
 

@@ -1,7 +1,7 @@
 // What the faults of plugins mean for a change. Only the plugins that it adds or changes are on trial: another one would fail without it too.
 import type { RunningPlugin } from "../control/cluster-handle.js";
 import { isProblem } from "../problems/problems.js";
-import { Alert } from "../status/status-schema.js";
+import type { Alert } from "../status/status-schema.js";
 
 export interface PluginTrial {
   /** It is not yet known whether a plugin on trial starts. */

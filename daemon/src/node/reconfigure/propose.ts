@@ -16,18 +16,25 @@ import { newAuthor } from "../control/author.js";
 import type { NodeAnswer } from "../control/call-answers.js";
 import type { ApplyAnswer, ApplyHow } from "../control/cluster-handle.js";
 import { livingNodes, unheardNodes } from "../peers/living-peers.js";
-import { SettingChange } from "./change-log.js";
-import { RevisionCheck } from "./check-revision.js";
+import type { SettingChange } from "./change-log.js";
+import type { RevisionCheck } from "./check-revision.js";
 import { type Change, type Examined, changesSomething, obstaclesInCluster } from "./configuration-change.js";
 import { addressesIn } from "./edit-systole-yaml.js";
-import { Follower } from "./follower.js";
+import type { Follower } from "./follower.js";
 import { type Baseline, baselineOf } from "./lost-groups.js";
 import { awaitHandovers } from "./moves-and-changes.js";
 import { outcomeOf, ticketOf } from "./outcome.js";
-import { Checked, Ticket, ask, whyUnanswered } from "./questions.js";
-import { type Candidate, type Recorded, Revision, applyingText, recordedIn, writeState } from "./revision.js";
+import { Checked, type Ticket, ask, whyUnanswered } from "./questions.js";
+import {
+  type Candidate,
+  type Recorded,
+  type Revision,
+  applyingText,
+  recordedIn,
+  writeState,
+} from "./revision.js";
 import type { Digests } from "./secret-files.js";
-import type { SharedContext } from "./shared-configuration.js";
+import type { SharedContext } from "./shared-context.js";
 import { fingerprintOf, withChanges } from "./start-settings.js";
 
 /** Time limit for a node to examine the configuration with all its plugins. A timeout counts as a refusal. */
@@ -38,7 +45,7 @@ const CHARACTERS_PER_SECOND = 100_000;
 const REACH = { withinMs: 15_000, everyMs: 100 } as const;
 /** @limit Configuration: Time in which a change must be complete, or `--timeout` if that is longer. It is undone. */
 const DEADLINE_MS = 180_000;
-/** @limit Configuration: Further time for each node, if the change needs new daemons. */
+/** @limit Configuration: Further time for each node, if the change needs new daemons. It is undone. */
 const RESTART_MS = 60_000;
 /** A cluster that was not at rest before a change may never come to rest, so the change waits only this long for that. */
 const UNREST_MS = 20_000;

@@ -5,7 +5,7 @@ import { isSameData } from "@systole/core";
 import { isRecord } from "@systole/core/ports";
 import { isClusterName } from "@systole/witness";
 import * as v from "valibot";
-import { SettingsDraft, withSettings } from "./edit-settings.js";
+import { type SettingsDraft, withSettings } from "./edit-settings.js";
 
 /** In the directory of systole.yaml. They must be there before `withWitness`. */
 export const WITNESS_FILES = { key: "witness.key", ca: "witness-ca.pem" } as const;

@@ -1,7 +1,7 @@
 // Handles SIGHUP, and the requests that concern the configuration of a running daemon, such as `systole plan`, `apply` and `reload`.
 import type { Answer, ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import { Logger } from "@systole/core/ports";
+import type { Logger } from "@systole/core/ports";
 import * as v from "valibot";
 import type { Machine } from "../../kit/machine.js";
 import { waitFor } from "../../kit/time.js";
@@ -9,7 +9,7 @@ import type { GivenFile } from "../config/config-file.js";
 import { Problems, WHOLE_FILE, errorsAmong, sentenceOf } from "../config/problem.js";
 import type { GoodConfig } from "../config/read-config.js";
 import type { ApplyHow, ClusterHandle, DaemonRequests, Restart } from "../control/cluster-handle.js";
-import { DaemonServices } from "../peers/daemon-services.js";
+import type { DaemonServices } from "../peers/daemon-services.js";
 import { roundsOf } from "../peers/rounds.js";
 import {
   BY_KEYS,
@@ -20,12 +20,12 @@ import {
 } from "./configuration-change.js";
 import { NodeEdits } from "./edit-nodes.js";
 import { MemberKeys } from "./member-keys.js";
-import { NewcomerFile } from "./newcomer-file.js";
-import { Question } from "./questions.js";
-import { KeyReload } from "./reload-keys.js";
+import type { NewcomerFile } from "./newcomer-file.js";
+import type { Question } from "./questions.js";
+import type { KeyReload } from "./reload-keys.js";
 import { recordedIn } from "./revision.js";
-import { RunningConfiguration } from "./running-configuration.js";
-import { SharedConfiguration } from "./shared-configuration.js";
+import type { RunningConfiguration } from "./running-configuration.js";
+import type { SharedConfiguration } from "./shared-configuration.js";
 import type { StartingConfiguration } from "./starting-configuration.js";
 
 /** How often a node looks for keys that it must record. */
@@ -171,7 +171,7 @@ export class Reloads {
         answer: async (question, from) => (await shared()).answer(question as Question, from),
         edited: async () => (await (await shared()).inUse()).edited,
         followed: async () =>
-          void (await Promise.all([keys.follow(), (await this.shared)?.follower.report()])),
+          void (await Promise.all([keys.follow(), this.shared?.then(({ follower }) => follower.report())])),
       },
       plan: async (systoleYaml, how = {}) => {
         const { planOf } = await import("./plan-document.js");

@@ -3,11 +3,11 @@
 import { isSameData } from "@systole/core";
 import { errnoOf, errorText } from "@systole/core/errors";
 import { after, background } from "../../kit/time.js";
-import { SettingChange, logChange } from "./change-log.js";
-import { Own } from "./questions.js";
-import { Revision, recordedIn } from "./revision.js";
+import { type SettingChange, logChange } from "./change-log.js";
+import type { Own } from "./questions.js";
+import { type Revision, recordedIn } from "./revision.js";
 import { changedFiles } from "./secret-files.js";
-import type { SharedContext } from "./shared-configuration.js";
+import type { SharedContext } from "./shared-context.js";
 import { keysIn } from "./start-settings.js";
 import { type StoredState, writeStoredState } from "./stored-state.js";
 
@@ -19,7 +19,7 @@ export class RevisionKeeper {
   stored: StoredState | undefined;
   private last: { readonly key: string; readonly written: Promise<string | undefined> } | undefined;
   /** The last current revision that is in the history, with the text by which this node ran it. */
-  private logged: Own & { readonly id?: string };
+  private logged: Revision | undefined;
   private keys: SettingChange[];
   private error = "";
 
@@ -30,7 +30,7 @@ export class RevisionKeeper {
     const { text = "" } = context.configuration;
     this.stored = stored;
     const recorded = stored?.isLocal === true ? recordedIn(context.handle.status()) : undefined;
-    this.logged = (recorded?.state ?? stored)?.current ?? { text, files: {} };
+    this.logged = (recorded?.state ?? stored)?.current;
     this.keys = keysIn(text);
   }
 
@@ -66,9 +66,9 @@ export class RevisionKeeper {
     const current = runs ? { ...state.current, text: configuration.text ?? "" } : known;
     const next = { ...state, current, keys: this.keys };
     try {
-      const before = this.logged;
+      const before = this.logged ?? { text: configuration.textBeforeRevisions ?? current.text, files: {} };
       await this.context.ownFiles.begin(before);
-      await this.log(current);
+      await this.log(before, current);
       // The operator's files come first: a daemon that ends in between then repeats this with the same `before`.
       if (isDecided && runs) await this.context.ownFiles.follow(next, before.text);
       if (!isSameData(next, this.stored)) await writeStoredState(machine.files, directories.ha, next);
@@ -90,9 +90,8 @@ export class RevisionKeeper {
     }
   }
 
-  private async log(current: Revision): Promise<void> {
+  private async log(logged: Own & { readonly id?: string }, current: Revision): Promise<void> {
     const { machine, directories, configuration } = this.context;
-    const { logged } = this;
     const { id, parent, by } = current;
     if (logged.id === id || by === undefined) return;
     // The policy is written down when the number of nodes no longer implies it.

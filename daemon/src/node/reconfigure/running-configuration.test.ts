@@ -110,7 +110,7 @@ describe("a changed configuration", () => {
   it("is refused if a resource moves to another group, because two nodes could run it for a moment", async () => {
     const text = FILE.replace(", nginx]", "]").replace("180.221/24/eth0]", "180.221/24/eth0, nginx]");
     const { change } = await running.consider({ path: "new.yaml", text });
-    expect(change?.needsRestart.at(-1)?.message).toMatch(
+    expect(change?.blockers.at(-1)?.message).toMatch(
       /^nginx moves from group web to group other.*remove it from web/,
     );
   });

@@ -3,12 +3,12 @@
 import { resolve } from "node:path";
 import type { Answer, ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/errors";
-import { Logger, Mutex } from "@systole/core/ports";
+import { type Logger, Mutex } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { type GivenFile, readConfigFile } from "../config/config-file.js";
 import { type Problem, errorsAmong, sentenceOf } from "../config/problem.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
-import { SettingChange } from "./change-log.js";
+import type { SettingChange } from "./change-log.js";
 import {
   type Change,
   type ExamineRequest,
@@ -25,9 +25,9 @@ import {
 } from "./configuration-change.js";
 import { withoutRemadeGroups } from "./group-changes.js";
 import { pluginChanges } from "./plugin-changes.js";
-import { Own } from "./questions.js";
-import { Revision } from "./revision.js";
-import { type Digests, SecretFiles, sharedAmong, startFilesOf } from "./secret-files.js";
+import type { Own } from "./questions.js";
+import { type Revision, recordedIn } from "./revision.js";
+import { type Digests, type SecretFiles, sharedAmong, startFilesOf } from "./secret-files.js";
 
 interface RunningConfigurationInit {
   readonly options: ExamineRequest["options"];
@@ -58,6 +58,8 @@ export class RunningConfiguration {
   /** The revision that this daemon runs, apart from `pendingRestart`. Undefined: none, or only a part of one. */
   revision: Revision | undefined;
   pendingRestart: PendingRestart | undefined;
+  /** The text by which this daemon ran when it took its first revision over. */
+  textBeforeRevisions: string | undefined;
   /** With the links to the secret files. */
   model: ClusterModel;
   /** Called while the files are held. */
@@ -213,10 +215,13 @@ export class RunningConfiguration {
       const errors = change?.blockers ?? errorsAmong(problems);
       if (change === undefined || errors.length > 0) return this.kept(errors);
       if (!how.isWanted()) return { ok: false, reason: "the record has changed meanwhile" };
+      this.textBeforeRevisions ??= this.text;
       const { next, mixing, startKeys: changedKeys } = change;
       const model = mixing ? withGroupsOf(next.model, this.written) : continued(next.model, this.written);
       const keepaliveMs = Math.max(next.model.timings.keepaliveMs, this.written.timings.keepaliveMs);
-      await this.use(handle, change, model, sharedAmong(revision.files, next.ownFiles));
+      // In one step, because the engine stops a service that it finds running while it may start no group.
+      const encoded = recordedIn(handle.status())?.encoded;
+      await this.use(handle, change, model, sharedAmong(revision.files, next.ownFiles), encoded);
       this.revision = isTolerant ? undefined : revision;
       const changedPlugins = settings.flatMap(pluginChanges).map(({ use }) => use);
       this.pendingRestart = mixing && {
@@ -234,7 +239,6 @@ export class RunningConfiguration {
     if (encoded === this.confirmed) return;
     await this.inTurn(async () => {
       await this.reconfigure(handle, this.written, encoded);
-      this.confirmed = encoded;
       return { ok: true, reason: "" };
     });
   }
@@ -333,12 +337,13 @@ export class RunningConfiguration {
     change: Change,
     live: ClusterModel,
     digests: Digests,
+    encoded?: string,
   ): Promise<void> {
     const { next, groups, rules, mixing } = change;
     const { haDirectory } = this.init.options;
     const model = mixing ? live : withMediaOf(next.model, live);
     this.secrets?.link(model, digests, startFilesOf(this.init.running.model, resolve(haDirectory)));
-    await this.reconfigure(handle, model);
+    await this.reconfigure(handle, model, encoded);
     const isReached = await this.reachNodesOf(model, handle);
     this.running = {
       ...next,
@@ -356,8 +361,9 @@ export class RunningConfiguration {
   }
 
   /** The cluster's model keeps the media with which it has started. */
-  private reconfigure(handle: ClusterHandle, model: ClusterModel, encoded?: string): Promise<void> {
-    return handle.reconfigure(this.linked(withMediaOf(this.init.running.model, model)), encoded);
+  private async reconfigure(handle: ClusterHandle, model: ClusterModel, encoded?: string): Promise<void> {
+    await handle.reconfigure(this.linked(withMediaOf(this.init.running.model, model)), encoded);
+    this.confirmed = encoded ?? this.confirmed;
   }
 
   private linked(model: ClusterModel): ClusterModel {

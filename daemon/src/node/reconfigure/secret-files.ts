@@ -8,8 +8,8 @@ import { isRecord } from "@systole/core/ports";
 import { orUndefined } from "../../kit/or-undefined.js";
 import type { GoodConfig } from "../config/read-config.js";
 import type { DaemonContext } from "../peers/service.js";
-import { SettingChange } from "./change-log.js";
-import { Revision, digestOf } from "./revision.js";
+import type { SettingChange } from "./change-log.js";
+import { type Revision, digestOf } from "./revision.js";
 
 export type Directories = DaemonContext["directories"];
 /** By the path below the directory of the configuration. */

@@ -5,7 +5,6 @@ import { after, waitFor } from "../../kit/time.js";
 import { errorsAmong, sentenceOf } from "../config/problem.js";
 import { newAuthor } from "../control/author.js";
 import type { ApplyHow } from "../control/cluster-handle.js";
-import type { DaemonContext } from "../peers/service.js";
 import { readChanges } from "./change-log.js";
 import { ownFile } from "./check-own-files.js";
 import { RevisionCheck } from "./check-revision.js";
@@ -18,10 +17,10 @@ import { outcomeOf, progressOf } from "./outcome.js";
 import { OwnFiles } from "./own-files.js";
 import { answerCopy } from "./plugin-copies.js";
 import { Proposer } from "./propose.js";
-import { InUse, Own, Progress, Question, Ticket } from "./questions.js";
+import type { InUse, Own, Progress, Question, Ticket } from "./questions.js";
 import { RevisionKeeper } from "./revision-keeper.js";
-import { RunningConfiguration } from "./running-configuration.js";
 import { digestsOf } from "./secret-files.js";
+import type { SharedContext } from "./shared-context.js";
 import { fingerprintOf, secretFilesIn, textFor } from "./start-settings.js";
 import type { StartingConfiguration } from "./starting-configuration.js";
 import { LOADED, localState } from "./stored-state.js";
@@ -30,16 +29,6 @@ import { LOADED, localState } from "./stored-state.js";
 const PROGRESS_MS = 1000;
 /** A disk that hangs must not hold up a plan. */
 const DISK_MS = 1000;
-
-/** What all these parts work with. */
-export interface SharedContext extends DaemonContext {
-  readonly configuration: RunningConfiguration;
-  readonly ownFiles: OwnFiles;
-  /** Aborts when this node has left the cluster. */
-  readonly signal: AbortSignal;
-  /** Gives this node the keys that the record has. Never rejects. */
-  readonly beforeFetching: () => Promise<void>;
-}
 
 export class SharedConfiguration {
   readonly follower: Follower;

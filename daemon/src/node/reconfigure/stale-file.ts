@@ -2,7 +2,7 @@
 import { isSameData } from "@systole/core";
 import { inline } from "../../kit/yaml-text.js";
 import { maskedSetting } from "../config/secret-settings.js";
-import { LoggedChange, SettingChange } from "./change-log.js";
+import type { LoggedChange, SettingChange } from "./change-log.js";
 
 export interface FileHistory {
   /** The oldest first. */

@@ -7,13 +7,14 @@ import type { Installation } from "../../kit/machine.js";
 import { FeatureSettings } from "../config/feature-settings.js";
 import { filesNamedIn } from "../config/named-files.js";
 import type { GoodConfig } from "../config/read-config.js";
-import { settingsFor } from "../config/systole-yaml/overrides.js";
-import { isMapping, settingsOf, valueAt, type Settings } from "../config/systole-yaml/reader.js";
+import { settingsFor } from "../config/systole-yaml/own-settings.js";
+import { isMapping, valueAt, type Settings } from "../config/systole-yaml/plain-settings.js";
+import { settingsOf } from "../config/systole-yaml/reader.js";
 import { isPath } from "../plugins/locate-plugin.js";
-import { SettingChange } from "./change-log.js";
+import type { SettingChange } from "./change-log.js";
 import type { StartSettings } from "./configuration-change.js";
 import { withSettings } from "./edit-settings.js";
-import { Revision, digestOf } from "./revision.js";
+import { type Revision, digestOf } from "./revision.js";
 import { type Digests, changedFiles, secretName, startFilesOf } from "./secret-files.js";
 
 /** `systole keys` changes these node by node, in steps of its own. So each node keeps its values, whatever a revision has. */

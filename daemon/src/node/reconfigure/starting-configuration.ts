@@ -6,7 +6,7 @@ import { type LoadOptions, type LoadedConfig, isGood, readConfig } from "../conf
 import { type StartSettings, runningBy } from "./configuration-change.js";
 import { NewcomerFile } from "./newcomer-file.js";
 import { type Probation, ProbationFile } from "./probation-file.js";
-import { Revision } from "./revision.js";
+import type { Revision } from "./revision.js";
 import { type Directories, SecretFiles } from "./secret-files.js";
 import { type StoredState, agreedPath, readStoredState } from "./stored-state.js";
 

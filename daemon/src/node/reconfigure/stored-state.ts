@@ -5,7 +5,7 @@ import type { Files } from "@systole/core/files";
 import * as v from "valibot";
 import { readConfigFile } from "../config/config-file.js";
 import { SettingChange } from "./change-log.js";
-import { Own } from "./questions.js";
+import type { Own } from "./questions.js";
 import { type Origin, SharedState, decodeState, digestOf, encodeState } from "./revision.js";
 
 const StoredState = v.object({

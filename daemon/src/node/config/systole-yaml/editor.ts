@@ -3,7 +3,8 @@ import { isSameData } from "@systole/core";
 import { isAlias, isMap, isPair, isSeq, type ParsedNode, type YAMLMap, type YAMLSeq } from "yaml";
 import { withLineEndsOf } from "../../../kit/line-ends.js";
 import { inline } from "../../../kit/yaml-text.js";
-import { isMapping, type Path, readYaml, type Settings, valueAt, type YamlText } from "./reader.js";
+import { isMapping, type Path, type Settings, valueAt } from "./plain-settings.js";
+import { readYaml, type YamlText } from "./reader.js";
 
 /** A longer new entry is written on several lines. */
 const MAX_LINE = 120;

@@ -17,9 +17,7 @@ import {
 import { normalized } from "../../../kit/line-ends.js";
 import type { Position } from "../problem.js";
 import { maskedSetting, secretsOfSetting } from "../secret-settings.js";
-
-export type Path = readonly PropertyKey[];
-export type Settings = Readonly<Record<string, unknown>>;
+import { type Path, type Settings, isMapping } from "./plain-settings.js";
 
 /** @limit Configuration: Text that the aliases of systole.yaml stand for, in all. */
 const MAX_ALIASED_BYTES = 4 * 1024 * 1024;
@@ -65,20 +63,6 @@ export function settingsOf(text: string): Settings | undefined {
 export function hasNewSecret(before: string, after: string): boolean {
   const known = readYaml(before).secrets;
   return [...readYaml(after).secrets].some((secret) => !known.has(secret));
-}
-
-export function isMapping(value: unknown): value is Settings {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-export function valueAt(value: unknown, path: Path): unknown {
-  return path.reduce<unknown>(
-    (part, key) =>
-      typeof part === "object" && part !== null && Object.hasOwn(part, key)
-        ? Reflect.get(part, key)
-        : undefined,
-    value,
-  );
 }
 
 export class YamlText {

@@ -1,6 +1,6 @@
 // Says what a cluster with this number of nodes survives, and what it cannot promise.
 import { type ClusterModel, namesOfMembers } from "@systole/core";
-import { majoritySettings } from "../../node/config/majority.js";
+import { majoritySettings } from "./majority.js";
 
 const THIRD_VOTE = "a third node prevents that, and so does a witness (`systole witness add`)";
 
