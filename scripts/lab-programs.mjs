@@ -65,6 +65,7 @@ const DATABASE_PACKAGES = {
   pacemakerd: "pacemaker",
   "/usr/lib/ocf/resource.d/heartbeat/pgsqlms": "resource-agents-paf",
   patroni: "patroni",
+  pgbouncer: "pgbouncer",
   pgbackrest: "pgbackrest",
   "/usr/lib/python3/dist-packages/etcd": "python3-etcd",
   "redis-server": "redis-server",

@@ -5,7 +5,7 @@
 //   --broker       as --lab, and an MQTT broker
 //   --interop      as --broker, and heartbeat
 //   --comparison   as --interop, and keepalived, Pacemaker, Prometheus, Alertmanager, Exim, Chromium and sos
-//   --databases    as --interop, and Pacemaker, PAF, Patroni, Redis, and MariaDB with Galera
+//   --databases    as --interop, and Pacemaker, PAF, Patroni, PgBouncer, Redis, and MariaDB with Galera
 //   --no-build     installs only these programs
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";

@@ -161,6 +161,8 @@ export const PLACEMENT_LIMITS = {
   recordPartBytes: 1_000_000,
   /** @limit Cluster record: Characters of an attribute's value. */
   attributeCharacters: 4096,
+  /** @limit Cluster record: Characters of a plugin's value, or of the settings that a database shares. */
+  valueCharacters: 32_768,
   /** @limit Cluster record: Size of a node's attributes that last until a reboot. */
   nodeAttributeBytes: 256_000,
   /** Changes of the cluster record that one node has requested and that are not answered yet. */

@@ -41,6 +41,12 @@ export const REPLICA_EVENTS = {
   "replica.alone": event("warn", COPY, "acknowledges writes to {resource} without a standby", {
     advice: "bring a standby back: until then these writes are on one disk, and no other node takes over",
   }),
+  "replica.settings-replaced": event(
+    "warn",
+    { ...COPY, names: "list" },
+    "has replaced its own change of {names} with the settings of the primary of {resource}",
+    { advice: "make the change on the primary, or among this node's own settings" },
+  ),
   "replica.rewound": event(
     "warn",
     REPLACED,

@@ -48,7 +48,7 @@ export async function runInScope(
     "--scope",
     "--collect",
     `--unit=${unit}`,
-    `--description=${plainName}, a resource of Systole`,
+    `--description=${plainName}, a resource of Systole${request.insteadOf === undefined ? "" : ` instead of ${request.insteadOf}`}`,
     ...SCOPE,
   ];
   // Only versions that know this option expand variables in the arguments.

@@ -149,5 +149,7 @@ export const EMPTY_RECORD: ClusterRecord = {
   failures: {},
 };
 
+/** Values with keys that begin with this are Systole's own. They have one writer at a time, and so need no consensus. */
+export const OWN_VALUES = "systole/";
 /** The key of the value that names the job which has the lock. */
 export const JOB_LOCK = "systole/job";

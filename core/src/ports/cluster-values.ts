@@ -15,7 +15,7 @@ export interface WriteOutcome {
   readonly reason: string;
 }
 
-/** All plugins share the keys, so begin yours with the plugin's name. A key has at most 255 characters, and a value 4096. */
+/** All plugins share the keys, so begin yours with the plugin's name. A key has at most 255 characters, and a value 32,768. */
 export interface ClusterValues {
   /** Why this cluster cannot give the guarantee, as a sentence; reads and writes then fail. Undefined: it can. This may change while a node runs. */
   whyUnavailable(): string | undefined;

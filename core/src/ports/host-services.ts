@@ -105,6 +105,8 @@ export interface ProcessRequest {
    * not share the fate of the daemon's unit.
    */
   readonly scope?: string;
+  /** With `scope`: the unit that would run the service without Systole. needrestart then reports the service by that name. */
+  readonly insteadOf?: string | undefined;
 }
 
 export interface ProcessResult {

@@ -78,6 +78,8 @@ export interface PromotionRules extends NodePreferences {
   readonly promoted: number;
   /** Number of promoted instances on one node, 1 or more. Absent: 1. */
   readonly perNode?: number;
+  /** Whether the primary of a replicated resource acknowledges writes while it has no standby. Absent: only with up to two nodes. */
+  readonly commitsAlone?: boolean;
 }
 
 /** The scores of the values of attributes whose names begin with `#health`. Their sum, with `base`, counts for every group. */

@@ -14,7 +14,10 @@ export interface CopySource {
   readonly port?: number | undefined;
 }
 
-/** The primary acknowledges a write only when `count` of `nodes` have it on disk. Both are 0 if it waits for none. See `CopySource.self` for the names. */
+/**
+ * The primary acknowledges a write only when `count` of `nodes` have it on disk. Both are 0 if it waits for none. With a `count` and no
+ * `nodes` it acknowledges nothing. See `CopySource.self` for the names.
+ */
 export interface Confirmers {
   readonly nodes: readonly string[];
   readonly count: number;
@@ -38,6 +41,9 @@ export interface ReplicaNetwork {
  */
 export type Expendable = "all" | "if-synchronous";
 
+/** The settings that all copies of a service share, by name. Readers of the status do not get them. */
+export type CopySettings = Readonly<Record<string, string>>;
+
 export interface CopyState {
   /** `starting`: it is not open yet. `silent`: it does not answer. `unmanaged`: something other than this agent has started it. */
   readonly server: "stopped" | "starting" | "running" | "silent" | "unmanaged";
@@ -59,6 +65,8 @@ export interface CopyState {
   readonly isPrimary?: boolean;
   /** With `running`: up to where it has written or applied the log. Copies with the same log have the same number. */
   readonly position?: number;
+  /** With `running`: the branch of the log, as the service numbers it. Only for people. */
+  readonly timeline?: number;
   /** Of a standby without a source: it receives and confirms nothing any more, and has applied all that it has received. */
   readonly isDrained?: boolean;
   /** Of a standby that receives and confirms nothing any more: the end of what it has received, applied or not. */
@@ -77,6 +85,8 @@ export interface CopyState {
   readonly followers?: Readonly<Record<string, number>>;
   /** Those of `followers` that lack some of the log, and have confirmed nothing for seconds. */
   readonly stuckFollowers?: readonly string[];
+  /** Those of `followers` that have not applied what was written many seconds ago. */
+  readonly lateFollowers?: readonly string[];
   /** Of a primary: a write has waited for its standbys since it was last inspected. */
   readonly awaitsConfirmation?: boolean;
   /** Of a primary: the confirmers in force. */
@@ -97,6 +107,10 @@ export interface CopyState {
   readonly notice?: string;
   /** Of a standby: what its primary has and it has not, such as a library. It is then promoted only as a last resort. */
   readonly lacks?: string;
+  /** Needs `takeSettings`. A primary leaves them out until it knows that a server would start with them. */
+  readonly settings?: CopySettings | undefined;
+  /** Of the files that the agent itself copies from the primary. A switchover waits until the standbys have the same. */
+  readonly filesDigest?: string | undefined;
   /** The names of the outside consumers of the log that this copy could serve as the primary. */
   readonly subscribers?: readonly string[];
   /** Of a primary: the data that no standby gets. */
@@ -119,7 +133,13 @@ export interface ReplicatingAgent extends ResourceAgent {
    * stopped, and is described as a drained standby. `lead` then starts it as the primary, and `start` or a source as a standby.
    */
   keepDormant?(resource: ResourceSpec, signal: AbortSignal): Promise<boolean>;
-  /** Called before another start of a standby that has failed, because an operator may have corrected its settings on the primary `source`. */
+  /** Gives a standby the `settings` of the primary, whether its server runs or not. Rejects, and changes nothing, if it would not start with them. */
+  takeSettings?(resource: ResourceSpec, settings: CopySettings, signal: AbortSignal): Promise<void>;
+  /** Keeps a text beside the data, for the case that the node's state directory is restored from a backup. It may hold secrets. */
+  keepNote?(resource: ResourceSpec, text: string): Promise<void>;
+  /** Undefined: there is none, or it comes from a backup itself. */
+  readNote?(resource: ResourceSpec): Promise<string | undefined>;
+  /** Called before another start of a standby that has failed, because an operator may have corrected its files on the primary `source`. */
   fetchSettings?(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void>;
   /** Stops a primary in order, and starts it as the primary with the same confirmers. */
   restart?(resource: ResourceSpec, signal: AbortSignal): Promise<void>;
@@ -127,7 +147,7 @@ export interface ReplicatingAgent extends ResourceAgent {
   follow(resource: ResourceSpec, source: CopySource | undefined, signal: AbortSignal): Promise<void>;
   /** Makes a drained standby the primary. `confirmers` are in force before its first write. It may restart the server. */
   lead(resource: ResourceSpec, confirmers: Confirmers, signal: AbortSignal): Promise<void>;
-  /** Puts other confirmers in force on the primary. Resolves when they have all that was acknowledged before. */
+  /** Puts other confirmers in force on the primary. Resolves when they have all that was acknowledged before, or at once if there are no `nodes`. */
   confirm(resource: ResourceSpec, confirmers: Confirmers, signal: AbortSignal): Promise<void>;
   /**
    * Removes the end of the log that the primary `source` does not have. False: only a copy helps. An abort ends only the wait: the work goes on, also
@@ -180,6 +200,9 @@ export interface ReplicaView {
   /** From 0 to 1. */
   readonly progress?: number;
   readonly position?: number;
+  readonly timeline?: number;
+  /** The number of the primary's settings that it has. */
+  readonly settingsNumber?: number;
   /** Of a standby that streams: how much it has not applied yet. */
   readonly lagBytes?: number;
   /** While there is no primary: when the last write that it has was made, in milliseconds since 1970. */

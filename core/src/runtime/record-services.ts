@@ -6,6 +6,7 @@ import {
   type ClusterValues,
   NO_ATTRIBUTES,
   type OperatorRequest,
+  OWN_VALUES,
   type PolicyView,
   type RecordChange,
   SystoleError,
@@ -46,7 +47,7 @@ export function valuesOf(access: RecordAccess): ClusterValues {
       return valueIn(access.view().record, key);
     },
     compareAndSet: async (key, version, value, signal) => {
-      const why = whyUnavailable();
+      const why = key.startsWith(OWN_VALUES) ? undefined : whyUnavailable();
       if (why !== undefined) return { outcome: "not-done", reason: why };
       const change = { kind: "value", key, version, ...(value !== undefined && { value }) } as const;
       const { ok, reason, mayStillHappen = false } = await record(access, change, key, signal);

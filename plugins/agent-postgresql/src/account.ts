@@ -38,7 +38,9 @@ const PROTECT = 'echo -900 2>/dev/null >/proc/self/oom_score_adj; exec "$@"';
 const AT_HOME = 'export HOME="$1"; shift; exec "$@"';
 
 /** There is no `env`, because root's programs would get it. A script of the account can read variables from its `input`. */
-export interface RunOptions extends Partial<Pick<ProcessRequest, "input" | "timeoutMs" | "scope">> {
+export interface RunOptions extends Partial<
+  Pick<ProcessRequest, "input" | "timeoutMs" | "scope" | "insteadOf">
+> {
   /** From the kernel, when memory runs out. */
   readonly isProtected?: boolean;
 }
@@ -95,6 +97,14 @@ export class Account {
 
   async systemctl(args: readonly string[], signal: AbortSignal, timeoutMs = PROGRAM_MS): Promise<string> {
     return outputOf("systemctl", await asRoot(this.processes, ["systemctl", ...args], signal, { timeoutMs }));
+  }
+
+  /** As root, like `systemctl`. */
+  async nft(rules: string, signal: AbortSignal): Promise<void> {
+    outputOf(
+      "nft",
+      await asRoot(this.processes, ["nft", "-f", "-"], signal, { input: rules, timeoutMs: 2000 }),
+    );
   }
 
   /** A negative number names a group of processes. It is no error if they have ended. */
@@ -348,7 +358,7 @@ export function isWanted(unit: string): boolean {
 }
 
 /** What the kernel says about a process. Empty: the process has ended. */
-export function ofProcess(pid: number, name: "cgroup" | "cwd" | "exe" | "stat" | "status"): string {
+export function ofProcess(pid: number, name: "cgroup" | "maps" | "cwd" | "exe" | "stat" | "status"): string {
   const path = `/proc/${pid}/${name}`;
   try {
     return name === "cwd" || name === "exe" ? readlinkSync(path) : readFileSync(path, "utf8");

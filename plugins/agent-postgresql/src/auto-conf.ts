@@ -1,11 +1,13 @@
 // postgresql.auto.conf has the owner's lines of ALTER SYSTEM, and after them the role of the server, which there also binds one that is started by hand.
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { type Confirmers, Mutex } from "@systole/sdk";
 import { isUnder, type Settings } from "./contract.js";
 import type { Installation, Paths } from "./installation.js";
 
 /** After so long a silent peer's connection is closed. */
 export const SILENCE = "10s";
+const NO_STANDBY = 'ANY 1 ("no standby follows")';
 /** No standby has this name, so a server that is promoted by hand acknowledges nothing. */
 export const NOBODY = standbyNames({ nodes: ["systole has not promoted this copy"], count: 1 });
 
@@ -40,11 +42,13 @@ export function standbyRole(connection: string, slot = ""): Settings {
 }
 
 export function standbyNames({ nodes, count }: Confirmers): string {
+  if (count > 0 && nodes.length === 0) return NO_STANDBY;
   return count === 0 ? "" : `ANY ${count} (${nodes.map((node) => `"${node}"`).join(", ")})`;
 }
 
 /** Undefined: somebody else has written this. */
 export function confirmersIn(names: string): Confirmers | undefined {
+  if (names === NO_STANDBY) return { nodes: [], count: 1 };
   const confirmers = {
     nodes: [...names.matchAll(/"([^"]+)"/g)].map(([, node = ""]) => node),
     count: Number(/^ANY (\d+)/.exec(names)?.[1] ?? 0),
@@ -67,18 +71,24 @@ export function writeRole(here: Installation, role: Settings): Promise<boolean> 
 
 /** The owner's settings. */
 export async function alteredSettings({ account, paths }: Installation): Promise<Settings> {
-  const lines = [...((await account.read(autoFile(paths))) ?? "").matchAll(LINE)].map(entryOf);
+  return settingsIn((await account.read(autoFile(paths))) ?? "");
+}
+
+/** Of any configuration file, without the role. */
+export function settingsIn(text: string): Settings {
+  const lines = [...text.matchAll(LINE)].map(entryOf);
   return Object.fromEntries(lines.filter(([name, value]) => !isOfRole(name, value)));
 }
 
-/** Changes one of the owner's settings. Undefined removes it. */
-export function alter(here: Installation, name: string, value: string | undefined): Promise<boolean> {
-  const line = linesOf(value === undefined ? {} : { [name]: value });
+/** Replaces the owner's settings. Returns whether the file has changed. */
+export function writeAltered(here: Installation, settings: Settings): Promise<boolean> {
   return edit(here, (text) =>
-    without(text, (one, old) => one === name && !isOfRole(one, old)).replace(
-      /^(?:#.*\n)*/,
-      (head) => head + line,
-    ),
+    isDeepStrictEqual(settingsIn(text), settings)
+      ? text
+      : without(text, (name, value) => !isOfRole(name, value)).replace(
+          /^(?:#.*\n)*/,
+          (head) => head + linesOf(settings),
+        ),
   );
 }
 

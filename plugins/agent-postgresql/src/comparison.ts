@@ -1,21 +1,26 @@
-// Whether a standby could be its primary. It reads the primary's profile, takes over the settings that it safely can, and names the rest.
-import { join } from "node:path";
-import { type CopySource, errorText } from "@systole/sdk";
+// Whether a standby could be its primary. It reads the primary's profile, takes over the files that it safely can, and names the rest.
+import { basename, join } from "node:path";
+import { type CopySource, errorText, defineEvent, eventReporter } from "@systole/sdk";
 import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
 import {
   type Configuration,
   differences,
-  mergeItems,
   otherFiles,
   readConfiguration,
-  settleChanges,
+  digestOf,
+  filesDigestOf,
+  itemsOf,
+  partsOf,
+  takeFiles,
 } from "./configuration.js";
+import type { Settings } from "./contract.js";
 import type { Installation } from "./installation.js";
 import { lacksOf } from "./machine.js";
-import { askPrimary, PROFILE_FILE, routeTo, SEEN_FILE } from "./primary-facts.js";
-import { digestOf, ICU, type Profile } from "./profile.js";
+import { askPrimary, PROFILE_FILE, routeTo } from "./primary-facts.js";
+import { ICU, type Profile } from "./profile.js";
 import type { Server } from "./server.js";
+import { localSettings, sharedSettings, writeShared } from "./shared-settings.js";
 import { dropSuperseded, slotOf } from "./slots.js";
 import { listed } from "./survey.js";
 
@@ -23,12 +28,27 @@ import { listed } from "./survey.js";
 const LOOK_AGAIN_MS = 60_000;
 const MOST_NAMED = 3;
 
+const EVENTS = {
+  "postgresql.file-replaced": defineEvent(
+    "warn",
+    { path: "text", kept: "text" },
+    "has replaced its own edit of {path} with the primary's file",
+    {
+      advice: "edit the file on the primary; this node's version is in {kept}",
+    },
+  ),
+};
+
 export class Comparison {
+  /** See `CopyState`. */
+  filesDigest: string | undefined;
   private readonly chore = new Chore();
   private announced = "";
   private known: { readonly profile: Profile; readonly digest: string } | undefined;
   private looked: { readonly basis: string; readonly atMs: number } | undefined;
   private found: readonly string[] = [];
+  /** The items as they were after the last comparison. */
+  private had: Settings = {};
 
   constructor(private readonly server: Server) {}
 
@@ -58,7 +78,7 @@ export class Comparison {
     const [{ here, source, observer }, ask] = [server, server.asker(signal)];
     if (source === undefined) return;
     if (this.known?.digest !== digest) this.known = await profileOf(here, source, signal);
-    const { profile, digest: seen } = this.known;
+    const { profile } = this.known;
     // It may have been promoted meanwhile.
     if (server.source !== source) return;
     const slot = slotOf(source.self);
@@ -67,12 +87,19 @@ export class Comparison {
       profile.failoverSlots.length > 0 && ["", source.self].includes(profile.holders[slot] ?? "none");
     const hasNewRole = await server.useSlot(synchronizes ? slot : "");
     if (synchronizes) await dropSuperseded(ask, profile.failoverSlots);
-    const hasMerged = await takeSettings(here, profile, signal);
-    if (hasNewRole || hasMerged) await server.reload(signal);
-    await here.account.write(join(here.paths.data, SEEN_FILE), seen);
-    const own = await readConfiguration(here, ask, Object.keys(profile.items));
+    const replaced = await takeFilesOf(here, profile, signal);
+    await this.keepOwnEdits(replaced);
+    // A primary of 1.2 publishes its settings only here.
+    const isAltered =
+      "base" in profile && (await takeSettings(here, partsOf(profile.items).settings, signal));
+    if (hasNewRole || isAltered || Object.keys(replaced).length > 0) await server.reload(signal);
+    const own = await readConfiguration(here, ask, profile.items);
+    [this.had, this.filesDigest] = [
+      own.items,
+      filesDigestOf(await itemsOf(here, Object.keys(profile.items))),
+    ];
     const other = [
-      ...differences(own, profile, observer.pendingSettings),
+      ...differences(own, profile, observer.pendingSettings, await localSettings(here)),
       // Nobody should copy files with which the primary would not start.
       ...(profile.startFiles === undefined ? [] : otherFiles(own.items, profile.items)),
     ];
@@ -85,6 +112,16 @@ export class Comparison {
     ];
     // It comes last because the server may refuse the connection.
     if (synchronizes && this.missingSlots().length > 0) await this.hurrySlots(signal);
+  }
+
+  private async keepOwnEdits(replaced: Settings): Promise<void> {
+    const { account, paths, host } = this.server.here;
+    for (const [key, text] of Object.entries(replaced)) {
+      const kept = join(paths.work, `${basename(key)}.former`);
+      await account.write(kept, text);
+      if (text !== (this.had[key] ?? text))
+        eventReporter(EVENTS, host.log)("postgresql.file-replaced", { path: join(paths.data, key), kept });
+    }
   }
 
   private async ofMachine(
@@ -136,15 +173,28 @@ export async function profileOf(
   return { profile: JSON.parse(text) as Profile, digest: digestOf(text) };
 }
 
-/** Takes none with which the server is known not to start. Resolves to whether it must reload. */
-export async function takeSettings(
+/** As `takeFiles`, but none with which the server is known not to start. */
+export async function takeFilesOf(
   here: Installation,
   profile: Profile,
   signal: AbortSignal,
-): Promise<boolean> {
-  await settleChanges(here, profile.base);
+): Promise<Settings> {
   const mayStart = profile.startFiles !== undefined && (await missingStartFiles(here, profile)).length === 0;
-  return mayStart && mergeItems(here, profile.items, signal);
+  return mayStart ? takeFiles(here, profile.items, signal) : {};
+}
+
+/** See `ReplicatingAgent.takeSettings`. Resolves to whether the server must reload. */
+export async function takeSettings(
+  here: Installation,
+  settings: Settings,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const former = await sharedSettings(here);
+  if (!(await writeShared(here, settings))) return false;
+  const refusal = await checkSettings(here, signal).then(({ refusals }) => refusals[0], errorText);
+  if (refusal === undefined) return true;
+  await writeShared(here, former);
+  throw new Error(refusal);
 }
 
 async function missingStartFiles(

@@ -3,16 +3,15 @@ import { tmpdir, userInfo } from "node:os";
 import { NodeProcesses } from "@systole/core/node";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { alteredSettings, standbyRole, writeRole } from "./auto-conf.js";
-import {
-  mergeItems,
-  noteChanges,
-  otherFiles,
-  restoreOwnItems,
-  saveOwnItems,
-  settleChanges,
-  writeBase,
-} from "./configuration.js";
+import { otherFiles, takeFiles } from "./configuration.js";
 import { type Host, Installation, type Paths } from "./installation.js";
+import {
+  keepLocalSettings,
+  localSettings,
+  migrateOwnSettings,
+  sharedSettings,
+  writeShared,
+} from "./shared-settings.js";
 
 const { signal } = new AbortController();
 
@@ -25,108 +24,58 @@ function newCopy() {
   return { data, here };
 }
 
-/** It began its term with the first value of work_mem, and has published the others. */
-async function formerPrimary(values: readonly (string | undefined)[]) {
+it("takes the primary's files whole, but none that PostgreSQL cannot read here", async () => {
   const { data, here } = newCopy();
-  for (const value of values) {
-    writeFileSync(`${data}/postgresql.auto.conf`, value === undefined ? "" : `work_mem = '${value}'\n`);
-    await noteChanges(here, await alteredSettings(here));
-  }
-  return here;
-}
-
-async function rewind(here: Installation, source: Installation) {
-  await saveOwnItems(here);
-  for (const name of ["postgresql.auto.conf", "systole.settings", "systole.changes", "more.conf"]) {
-    const text = await source.account.read(`${source.paths.data}/${name}`);
-    if (text === undefined) rmSync(`${here.paths.data}/${name}`, { force: true });
-    else writeFileSync(`${here.paths.data}/${name}`, text);
-  }
-  await restoreOwnItems(here);
-}
-
-it("takes the primary's changes, keeps its own, and undoes what PostgreSQL cannot read", async () => {
-  const { data, here } = newCopy();
-  writeFileSync(`${data}/postgresql.auto.conf`, "changed = 1\nreset = '1'\nown = '2'\n");
-  await writeRole(here, standbyRole(""));
-  await writeBase(here, { changed: "1", reset: "1", own: "1" });
-  const settings = { changed: "it's \\", own: "3", restore_command: "cp" };
-
-  expect(await mergeItems(here, { ...settings, "./more.conf": "a = 1" }, signal)).toBe(true);
-  expect(await mergeItems(here, { "./more.conf": "typo" }, signal)).toBe(false);
-  expect(await alteredSettings(here)).toEqual({ ...settings, own: "2" });
-  expect(readFileSync(`${data}/more.conf`, "utf8")).toBe("a = 1");
-  expect(await writeRole(here, standbyRole(""))).toBe(false);
-});
-
-it.each([
-  { what: "it has changed itself", own: "work_mem = 26MB", primary: "work_mem = 25MB" },
-  { what: "both have changed", own: "work_mem = 26MB", primary: "work_mem = 27MB" },
-  { what: "is in another encoding", own: "work_mem = 25MB", primary: "# Gr\uFFFD\uFFFDe" },
-  { what: "it cannot read", own: "work_mem = 25MB", primary: "typo" },
-])("names a file that $what, until it is equal", async ({ own, primary }) => {
-  const { data, here } = newCopy();
-  async function namedAfterMerge(text: string) {
-    await mergeItems(here, { "./postgresql.conf": text }, signal);
-    const now = readFileSync(`${data}/postgresql.conf`, "utf8");
-    return otherFiles({ "./postgresql.conf": now }, { "./postgresql.conf": text });
-  }
-  await namedAfterMerge("work_mem = 25MB");
-  writeFileSync(`${data}/postgresql.conf`, own);
-
-  expect(await namedAfterMerge(primary)).toEqual(["the primary's version of the file postgresql.conf"]);
-  expect([await namedAfterMerge(own), await namedAfterMerge("work_mem = 28MB")]).toEqual([[], []]);
-});
-
-it.each([
-  {
-    what: "takes the next value of a setting that it has handed over",
-    own: ["4", "7"],
-    had: "7",
-    has: "9",
-    ends: "9",
-  },
-  { what: "takes the next value of a setting that it has reset", own: ["4", undefined], has: "9", ends: "9" },
-  { what: "takes what a primary in between has set", own: ["4"], had: "9", has: "9", ends: "9" },
-  { what: "keeps a setting that its successor has missed", own: ["4", "7"], had: "4", has: "4", ends: "7" },
-  { what: "keeps a new setting that its successor has missed", own: [undefined, "7"], ends: "7" },
-  {
-    what: "keeps a return to the first value that its successor has missed",
-    own: ["4", "7", "4"],
-    had: "7",
-    has: "7",
-    ends: "4",
-  },
-])("a former primary $what, with or without a rewind", async ({ own, had, has, ends }) => {
-  for (const isRewound of [false, true]) {
-    const here = await formerPrimary(own);
-    const successor = await formerPrimary([had, has]);
-    if (isRewound) await rewind(here, successor);
-    await settleChanges(here, had ? { work_mem: had } : {});
-    await mergeItems(here, has ? { work_mem: has } : {}, signal);
-    expect(await alteredSettings(here)).toEqual({ work_mem: ends });
-  }
-});
-
-it("takes the next value of a setting that came with a copy of the primary", async () => {
-  const here = await formerPrimary(["4", "7"]);
-  await settleChanges(here);
-  await settleChanges(here, { work_mem: "4" });
-  await mergeItems(here, { work_mem: "9" }, signal);
-  expect(await alteredSettings(here)).toEqual({ work_mem: "9" });
-});
-
-it("keeps what only it has changed through a rewind, and gets the rest from the primary", async () => {
-  const [{ data, here }, primary] = [newCopy(), newCopy()];
-  await writeBase(here, { set: "1", reset: "1", other: "1", "./more.conf": "a = 1" });
-  writeFileSync(`${data}/postgresql.auto.conf`, "set = 2\nadded = 2\nother = 1\n");
-  writeFileSync(`${data}/more.conf`, "a = 2");
-  writeFileSync(`${primary.data}/postgresql.auto.conf`, "set = 1\nreset = 1\nother = 3\n");
-  writeFileSync(`${primary.data}/more.conf`, "a = 1");
-  await rewind(here, primary.here);
-  expect(await alteredSettings(here)).toEqual({ set: "2", added: "2", other: "3" });
+  writeFileSync(`${data}/more.conf`, "a = 1");
+  expect(await takeFiles(here, { "./more.conf": "a = 2", "./../x.conf": "b = 1" }, signal)).toEqual({
+    "./more.conf": "a = 1",
+  });
+  expect(await takeFiles(here, { "./more.conf": "typo" }, signal)).toEqual({});
   expect(readFileSync(`${data}/more.conf`, "utf8")).toBe("a = 2");
+  expect(otherFiles({ "./more.conf": "a = 2" }, { "./more.conf": "typo" })).toEqual([
+    "the primary's version of the file more.conf",
+  ]);
 });
+
+it("replaces the shared settings, keeps the role, and lets no shared value override one of local.conf", async () => {
+  const { data, here } = newCopy();
+  writeFileSync(`${data}/postgresql.auto.conf`, "jit = off\n");
+  await writeRole(here, standbyRole("host=alpha"));
+  const shared = { work_mem: "8MB", application_name: "it's $& \\" };
+  await writeShared(here, shared);
+  expect([await alteredSettings(here), await writeRole(here, standbyRole("host=alpha"))]).toEqual([
+    shared,
+    false,
+  ]);
+  writeFileSync(`${data}/local.conf`, "work_mem = 2MB\n");
+  expect(await keepLocalSettings(here)).toBe(true);
+  expect([await alteredSettings(here), await sharedSettings(here)]).toEqual([
+    { application_name: shared.application_name },
+    shared,
+  ]);
+  writeFileSync(`${data}/local.conf`, "");
+  await keepLocalSettings(here);
+  expect(await alteredSettings(here)).toEqual(shared);
+});
+
+it.each([true, false])(
+  "moves the own values of a standby of 1.2 to local.conf; standby: %s",
+  async (isStandby) => {
+    const { data, here } = newCopy();
+    const base = {
+      work_mem: "4MB",
+      jit: "on",
+      timezone: "UTC",
+      "./postgresql.conf": "shared_buffers = 8GB\nport = 5432\n",
+    };
+    writeFileSync(`${data}/systole.settings`, JSON.stringify(base));
+    writeFileSync(`${data}/systole.changes`, '["jit"]');
+    writeFileSync(`${data}/postgresql.auto.conf`, "work_mem = '1MB'\njit = 'off'\ntimezone = 'UTC'\n");
+    writeFileSync(`${data}/postgresql.conf`, "shared_buffers = 1GB\nport = 5432\n");
+    await migrateOwnSettings(here, isStandby);
+    expect(await localSettings(here)).toEqual(isStandby ? { shared_buffers: "1GB", work_mem: "1MB" } : {});
+  },
+);
 
 it.each([
   { what: "stays", slot: "", isSlow: false },

@@ -1,14 +1,18 @@
 // Debian's and Ubuntu's clusters: their files in /etc/postgresql, and their units.
-import { join } from "node:path";
+import { existsSync } from "node:fs";
+import { mkdir, rm, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { commandLine } from "@systole/sdk";
 import { hasSystemd } from "@systole/sdk/node";
-import { type Account, isForbidden, isWanted, ofProcess } from "./account.js";
+import { type Account, isForbidden, isWanted, ofProcess, isRoot } from "./account.js";
 import { runAsServer } from "./environment.js";
 import type { Installation, Paths } from "./installation.js";
 
 const UNIT_MS = 600_000;
 /** Replaces `auto` in start.conf. A `manual` of the operator stays when the database is given back. */
 const TAKEN = "manual # Systole starts this server";
+/** The unit through which hooks and operators reach all clusters of a machine. */
+export const COMMON_UNIT = "postgresql.service";
 const AUTO = /^[ \t]*auto\b/m;
 
 /** Such as `15/main`. */
@@ -54,6 +58,26 @@ export async function canTakeFromBoot({ account, paths }: Installation): Promise
   return (
     paths.cluster === undefined || !AUTO.test((await account.textOf(path)) ?? "") || account.mayWrite(path)
   );
+}
+
+const dropInOf = ({ cluster = "" }: Paths): string =>
+  `/run/systemd/system/${COMMON_UNIT}.d/systole-${cluster.replace("/", "-")}.conf`;
+
+/** The server has left its unit. So that a command for `COMMON_UNIT` does not pass unheard, a reload is sent on, and a stop or restart is refused. */
+export async function standInForUnit({ account, paths }: Installation, signal: AbortSignal): Promise<void> {
+  const path = dropInOf(paths);
+  if (paths.cluster === undefined || !hasSystemd() || !isRoot() || existsSync(path)) return;
+  const text = `# Systole runs the cluster ${paths.cluster}. Use \`systole restart\` or \`systole disable\` for it.
+[Unit]\nRefuseManualStop=yes\n[Service]\nExecReload=/usr/bin/pg_ctlcluster --skip-systemctl-redirect ${paths.cluster} reload\n`;
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(path, text);
+  await account.systemctl(["daemon-reload"], signal);
+}
+
+export async function giveUnitBack({ account, paths }: Installation, signal: AbortSignal): Promise<void> {
+  if (paths.cluster === undefined || !existsSync(dropInOf(paths))) return;
+  await rm(dropInOf(paths));
+  await account.systemctl(["daemon-reload"], signal);
 }
 
 function unitOfCluster({ cluster }: Paths): string {

@@ -18,6 +18,8 @@ const idFile = ({ data }: Paths): string => join(data, "systole.copy");
 /** Names the directory that is being rewound or emptied. It cannot be inside, where pg_rewind would delete it. An empty mark holds for any directory. */
 const incompleteMark = ({ work }: Paths): string => join(work, "incomplete");
 
+const noteFile = ({ work }: Paths): string => join(work, "note");
+
 /** See `CopyState`. */
 export interface DataIdentity {
   readonly identity: string;
@@ -54,6 +56,21 @@ export async function markComplete(here: Installation): Promise<void> {
 
 export async function keepId(here: Installation): Promise<void> {
   await here.account.write(idFile(here.paths), `${(await labelOf(here)).copyId}\n`);
+}
+
+/** See `ReplicatingAgent.keepNote`. Its first line ties it to the directory, which a restore makes anew. */
+export async function keepNote(here: Installation, text: string): Promise<void> {
+  const path = noteFile(here.paths);
+  await here.account.write(path, `${await directoryId(here)}\n${text}`).catch(async (error: unknown) => {
+    // An outdated one is worse than none.
+    await here.account.remove(path);
+    throw error;
+  });
+}
+
+export async function readNote(here: Installation): Promise<string | undefined> {
+  const [id, ...lines] = (await here.account.textOf(noteFile(here.paths)))?.split("\n") ?? [];
+  return id === (await directoryId(here)) ? lines.join("\n") : undefined;
 }
 
 async function labelOf({

@@ -30,6 +30,10 @@ export const PARAMETERS: readonly AgentParameter[] = [
   parameter("programs", "The directory of postgres, pg_rewind and the other programs"),
   parameter("log", "The file that gets the server's output", { default: "DATA.systole/server.log" }),
   parameter("user", "The account that runs the server", { default: "postgres" }),
+  parameter("copy-rate", "The most that a new copy takes of the link, such as 20MB, for each second", {
+    text: "`unlimited` turns the limit off. Without the parameter, a copy gets half of a link that it would congest.",
+    reloadable: true,
+  }),
   parameter("password", "The password for replication, as { file: PATH }", { required: true }),
 ];
 
@@ -64,6 +68,8 @@ export function pathsOf({
   const [, version, name] = /^(\d+)\/([\w.-]+)$/.exec(cluster ?? "") ?? [];
   if (cluster !== undefined && version === undefined)
     throw new Error(`cluster must be a version and a name, such as 15/main, not "${cluster}"`);
+  if (!/^(?:unlimited|[1-9]\d{0,2}MB)$/.test(parameters["copy-rate"] ?? "unlimited"))
+    throw new Error("copy-rate must be from 1MB to 999MB, or unlimited");
   const path = (key: string, ofDebian: string, otherwise?: string): string => {
     const value = parameters[key] ?? (cluster === undefined ? otherwise : ofDebian);
     if (value === undefined) throw new Error(`the parameter ${key} is missing; write it, or cluster`);

@@ -7,7 +7,7 @@ import { ClosedStandby } from "./closed-standby.js";
 import { isStandby, isUsed, spaceAt } from "./data-directory.js";
 import { identityOf } from "./identity.js";
 import type { Installation } from "./installation.js";
-import { findPostmaster, isReplaced, type Postmaster, recoveryOf, send } from "./postmaster.js";
+import { findPostmaster, type Postmaster, recoveryOf, send } from "./postmaster.js";
 import { Progress } from "./progress.js";
 import { lastComplaint } from "./server-log.js";
 import { type ServerState, STATE } from "./server-state.js";
@@ -22,10 +22,12 @@ const RETRIED_MS = 300;
 const LOW_SPACE_BYTES = 256 * 1024 * 1024;
 /** @limit Databases: Free space below which no log is kept for a standby that is away. On a small disk it is a tenth of its size. */
 const TIGHT_SPACE_BYTES = 2 * 1024 * 1024 * 1024;
-/** @limit Databases: Logical slots that the status names. With more, each switchover asks. */
+/** @limit Databases: Replication slots of others that the status names. With more, each switchover asks. */
 const MOST_SUBSCRIBERS = 16;
 const USED_EVERY_MS = 5000;
 
+const TIMELINE =
+  "select greatest(timeline_id, min_recovery_end_timeline) as timeline from pg_control_checkpoint(), pg_control_recovery()";
 /** A startup process that waits for a query does not notice a shorter max_standby_streaming_delay, nor tell which query it is. */
 const END_QUERIES = `select pg_terminate_backend(pid) from pg_stat_activity
   where backend_type = 'client backend' and pid <> pg_backend_pid() and (state <> 'idle' or backend_xmin is not null)`;
@@ -40,6 +42,8 @@ export class Observer {
   wasOpen = false;
   /** Found out by the upkeep. */
   pendingSettings: readonly string[] = [];
+  replacedCode: string | undefined;
+  private timeline: number | undefined;
   private idle: { readonly position: number; readonly sinceMs: number } | undefined;
   /** The position at which the standby was first seen without a source. */
   private detachedAt: number | undefined;
@@ -76,6 +80,7 @@ export class Observer {
     }
     this.session.close();
     [this.last, this.idle, this.detachedAt, this.pendingSettings] = [undefined, undefined, undefined, []];
+    [this.replacedCode, this.timeline] = [undefined, undefined];
     const rest = {
       ...ofData,
       ...(found && { isUsed: await this.isUsed(found.identity + found.copyId, signal) }),
@@ -108,13 +113,13 @@ export class Observer {
       const ofRole = state.isStandby
         ? await this.ofStandby(state, postmaster, signal)
         : { followers: state.followers ?? {}, ...(confirmers && { confirmers }) };
-      const restartFor = [...(isReplaced(postmaster) ? ["a new version"] : []), ...this.pendingSettings].join(
-        ", ",
-      );
+      const restartFor = [this.replacedCode ?? [], this.pendingSettings].flat().join(", ");
+      this.timeline = state.timeline ?? this.timeline ?? (await this.recoveredTimeline(postmaster, signal));
       return {
         server: "running",
         isPrimary: !state.isStandby,
         position: state.position,
+        timeline: this.timeline,
         ...ofRole,
         ...(state.subscribers && { subscribers: namedAmong(state.subscribers, state.isStandby) }),
         ...this.progress.observe(state),
@@ -130,6 +135,16 @@ export class Observer {
         ...this.progress.observe(undefined),
       };
     }
+  }
+
+  /** Of a standby that has not streamed since its start. */
+  private async recoveredTimeline(postmaster: Postmaster, signal: AbortSignal): Promise<number> {
+    const [row] = await this.session.rows<{ timeline: number }>(
+      postmaster,
+      TIMELINE,
+      timeLimit(ANSWER_MS, signal),
+    );
+    return row?.timeline ?? 1;
   }
 
   private async ofStandby(

@@ -14,18 +14,26 @@ import {
   type ServiceNeeds,
   type ServiceProposal,
   type StopOptions,
+  waitFor,
 } from "@systole/sdk";
 import { accessFilesElsewhere, restoreAccess } from "./access.js";
 import { Archive } from "./archive.js";
 import { checkSettings } from "./checks.js";
-import { profileOf, takeSettings } from "./comparison.js";
+import { profileOf, takeSettings, takeFilesOf } from "./comparison.js";
+import type { Settings } from "./contract.js";
 import { isStandby } from "./data-directory.js";
+import { keepNote, readNote } from "./identity.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
 import { findPostmaster, loadCopies, send } from "./postmaster.js";
 import { Replacement } from "./replacement.js";
 import { Server } from "./server.js";
 import { admit, askForFacts, problemsOf, propose, release, remarksOf } from "./setup.js";
 import { Upkeep } from "./upkeep.js";
+
+/** A disk that hangs delays an inspection by no more. */
+const SETTINGS_MS = 500;
+/** Only a new copy reads it, so a change restarts nothing. */
+const RATE = "copy-rate";
 
 interface Copy {
   readonly here: Installation;
@@ -56,7 +64,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
     { urgent = false }: StopOptions = {},
   ): Promise<OperationResult> {
     return this.operation(resource, signal, async ({ server, replacement, upkeep }) => {
-      if (!urgent) await upkeep.handOver(signal);
+      if (!urgent) await upkeep.beforeStop(signal);
       await replacement.job.clear(signal);
       await server.stop(urgent, signal);
     });
@@ -69,7 +77,12 @@ export class PostgresqlAgent implements ReplicatingAgent {
   async inspect(resource: ResourceSpec, signal: AbortSignal, network?: ReplicaNetwork): Promise<CopyState> {
     const { here, server, replacement, upkeep } = this.copyOf(resource);
     if (network !== undefined) here.network.learn(network);
-    const state = { ...(await server.observer.inspect(signal)), sourceAddresses: here.network.sources };
+    const observed = await server.observer.inspect(signal);
+    const shared = await waitFor(
+      upkeep.shared(observed).catch(() => undefined),
+      { signal, limitMs: SETTINGS_MS },
+    );
+    const state = { ...observed, ...shared, sourceAddresses: here.network.sources };
     if (state.server === "running") return { ...state, ...upkeep.findings(state) };
     if (state.server !== "stopped") return state;
     const [progress, dormant] = [await replacement.job.progress(), await server.dormant.state()];
@@ -89,7 +102,21 @@ export class PostgresqlAgent implements ReplicatingAgent {
 
   async fetchSettings(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void> {
     const { here } = this.copyOf(resource);
-    await takeSettings(here, (await profileOf(here, source, signal)).profile, signal);
+    await takeFilesOf(here, (await profileOf(here, source, signal)).profile, signal);
+  }
+
+  async takeSettings(resource: ResourceSpec, settings: Settings, signal: AbortSignal): Promise<void> {
+    const { here } = this.copyOf(resource);
+    const postmaster = (await takeSettings(here, settings, signal)) ? await findPostmaster(here) : undefined;
+    if (postmaster?.isOwn === true) await send(here, postmaster, "SIGHUP");
+  }
+
+  keepNote(resource: ResourceSpec, text: string): Promise<void> {
+    return keepNote(this.copyOf(resource).here, text);
+  }
+
+  async readNote(resource: ResourceSpec): Promise<string | undefined> {
+    return readNote(this.copyOf(resource).here);
   }
 
   restart(resource: ResourceSpec, signal: AbortSignal): Promise<void> {
@@ -120,7 +147,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
     signal: AbortSignal,
     expendable?: Expendable,
   ): Promise<void | false> {
-    return this.copyOf(resource).replacement.copy(source, signal, expendable);
+    return this.copyOf(resource).replacement.copy(source, signal, expendable, resource.parameters[RATE]);
   }
 
   upkeep(
@@ -136,6 +163,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
     if (resource.promotable?.promoted !== 1)
       return ["its group must have `promotable: {}`, with one promoted copy"];
     try {
+      pathsOf(resource);
       return await problemsOf(this.copyOf(resource).here, signal);
     } catch (error) {
       return [errorText(error)];
@@ -171,6 +199,10 @@ export class PostgresqlAgent implements ReplicatingAgent {
     } catch (error) {
       return errorText(error);
     }
+  }
+
+  canReload(before: ResourceSpec, after: ResourceSpec): Promise<boolean> {
+    return Promise.resolve(keyOf(before) === keyOf(after));
   }
 
   reload(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
@@ -220,7 +252,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
   }
 
   private copyOf(resource: ResourceSpec): Copy {
-    const key = JSON.stringify([resource.name, resource.parameters, resource.parameterFiles]);
+    const key = keyOf(resource);
     const known = this.copies.get(key);
     if (known !== undefined) return known;
     const here = new Installation(pathsOf(resource), this.host);
@@ -235,4 +267,8 @@ export class PostgresqlAgent implements ReplicatingAgent {
     this.copies.set(key, copy);
     return copy;
   }
+}
+
+function keyOf({ name, parameters, parameterFiles }: ResourceSpec): string {
+  return JSON.stringify([name, { ...parameters, [RATE]: undefined }, parameterFiles]);
 }

@@ -11,13 +11,14 @@ import { accessSettings, refreshCopies } from "./access.js";
 import { ofProcess, userOf } from "./account.js";
 import { pinned, type Settings } from "./contract.js";
 import { controlData } from "./data-directory.js";
-import { provideSocketDirectory } from "./debian.js";
+import { provideSocketDirectory, COMMON_UNIT } from "./debian.js";
 import { environmentOf } from "./environment.js";
 import type { Installation } from "./installation.js";
 import { uncovered, whoHasPort, whyNotListening } from "./listen.js";
 import { withNonlocalBind } from "./network.js";
 import { lastComplaint } from "./server-log.js";
 import { configured, preparedAddresses, serverFile } from "./settings.js";
+import { listed } from "./survey.js";
 
 /** How long a fast and an immediate shutdown may take before the next stronger one follows. */
 const FAST_MS = 20_000;
@@ -92,7 +93,14 @@ export async function launch(
   let pid = 0;
   const hasEnded = (): boolean => processAt(pid, () => true) === undefined;
   const bind = async (): Promise<void> => {
-    pid = Number(await here.account.run(server, signal, { input, scope, isProtected: true }));
+    pid = Number(
+      await here.account.run(server, signal, {
+        input,
+        scope,
+        insteadOf: paths.cluster && COMMON_UNIT,
+        isProtected: true,
+      }),
+    );
     await here.until(async () => {
       found = await findPostmaster(here);
       return (found?.pid === pid && found.hasSockets) || hasEnded();
@@ -195,9 +203,13 @@ export async function loadCopies(here: Installation, postmaster: Postmaster): Pr
   if (await refreshCopies(here)) await send(here, postmaster, "SIGHUP");
 }
 
-/** A new version was installed since it started. */
-export function isReplaced({ pid }: ProcessIdentity): boolean {
-  return ofProcess(pid, "exe").endsWith(" (deleted)");
+/** What was installed since it started, in words. Undefined: nothing. */
+export function replacedCode({ pid }: ProcessIdentity): string | undefined {
+  if (ofProcess(pid, "exe").endsWith(" (deleted)")) return "a new version";
+  const paths = ofProcess(pid, "maps").match(/(?<= r-xp .* )\/(?!dev\/|memfd:|SYSV)\S+(?= \(deleted\)$)/gm);
+  return paths === null
+    ? undefined
+    : listed("the new file", [...new Set(paths.map((path) => basename(path)))]);
 }
 
 function isPostgres([program = ""]: readonly string[]): boolean {

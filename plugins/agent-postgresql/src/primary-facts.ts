@@ -11,8 +11,6 @@ import { configured, connectionTo, preparePassword, type Route, TOOL_NAME } from
 import { forksIn, startOf } from "./wal.js";
 
 export const PROFILE_FILE = "systole.profile";
-/** On a standby: the digest of the last profile from which it has taken what it could. */
-export const SEEN_FILE = "systole.seen";
 
 const FACTS = `with spaces as (select pg_tablespace_location(oid) as path, pg_tablespace_size(oid) as bytes from pg_tablespace)
 select json_build_object(
@@ -93,18 +91,6 @@ export async function askPrimary(
   return ask({}).catch((error: unknown) =>
     isOrdinary ? Promise.reject(error) : ask({ replication: "database" }),
   );
-}
-
-/** The one question of a primary to a standby: see `SEEN_FILE`. Undefined: it has not answered. */
-export async function digestSeenAt(
-  here: Installation,
-  address: string,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  const route = await routeTo(here, { addresses: [address] }, signal);
-  const connection = toPrimary(here, route, { target_session_attrs: "any" });
-  const query = `select convert_from(pg_read_binary_file('${SEEN_FILE}', 0, 100, true), 'SQL_ASCII')`;
-  return here.program(psql(connection, query), signal).catch(() => undefined);
 }
 
 export async function logOfPrimary(

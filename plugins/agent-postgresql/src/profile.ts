@@ -1,22 +1,21 @@
 // The primary describes in a file of its data directory what another copy needs to take its place. Standbys read that when its digest changes.
-import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { defineEvent, errorText, eventReporter, pause, timeLimit, waitFor } from "@systole/sdk";
+import { errorText, pause, type CopyState } from "@systole/sdk";
 import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
 import {
   type Configuration,
-  haveChanged,
-  noteChanges,
   pathsOfItems,
-  readBase,
-  readChanges,
   readConfiguration,
+  digestOf,
+  filesDigestOf,
+  itemsOf,
+  partsOf,
 } from "./configuration.js";
 import type { Settings } from "./contract.js";
 import { archivePaths, libraryPaths, type Needs, presentOf } from "./machine.js";
-import { digestSeenAt, PROFILE_FILE } from "./primary-facts.js";
+import { PROFILE_FILE } from "./primary-facts.js";
 import type { Server } from "./server.js";
 import { FAILS_OVER, IS_OWN, IS_SUBSCRIBED } from "./slots.js";
 import { type Survey, survey, unloggedText } from "./survey.js";
@@ -36,24 +35,8 @@ const SURVEY_PAUSE = 30;
 const FIRST_MS = 1000;
 /** Files may be installed at any time. */
 const LOOK_AGAIN_MS = 60_000;
-/** @limit Databases: Wait of a switchover for the standbys, from a change of the primary's settings. One that needs longer differs afterwards, and the status says so. */
-const TAKEN_MS = 30_000;
-const ASK_AGAIN_MS = 250;
-/** A disk that hangs delays a stop by no more. */
-const READ_MS = 5000;
-
-const EVENTS = {
-  "postgresql.settings-not-seen": defineEvent(
-    "warn",
-    {},
-    "stops its primary, although a standby may lack the last change of the settings",
-    { advice: "if `systole status` names a setting afterwards, set it on the new primary" },
-  ),
-};
 
 export interface Profile extends Configuration {
-  /** The items that it had from the primary before it. */
-  readonly base: Settings;
   readonly needs: Needs;
   /** The files without which no server starts with these settings. Absent: the primary itself would not. */
   readonly startFiles?: readonly string[] | undefined;
@@ -76,10 +59,6 @@ interface Look extends Pick<Profile, "needs" | "startFiles"> {
   readonly refusal: string | undefined;
 }
 
-export function digestOf(text: string): string {
-  return createHash("sha256").update(text).digest("hex").slice(0, 12);
-}
-
 /** For one term of a primary. */
 export class ProfileWriter {
   /** Of the file. */
@@ -91,7 +70,9 @@ export class ProfileWriter {
     | { readonly found: Survey; readonly commits: string; readonly nextAtMs: number }
     | undefined;
   private looked: Look | undefined;
-  private items: { readonly all: Settings; readonly sinceMs: number } | undefined;
+  /** Those of the file. */
+  private items: Settings | undefined;
+  private isOutdated = true;
   private signature = "";
 
   constructor(private readonly server: Server) {}
@@ -111,54 +92,27 @@ export class ProfileWriter {
     return this.chore.run((signal) => this.write(signal));
   }
 
-  /** Cheap enough for each inspection. */
-  async refreshIfChanged(): Promise<void> {
-    const { here, observer } = this.server;
-    const files = await Promise.all(
-      pathsOfItems(here.paths, this.items?.all ?? {}).map((path) => here.account.stat(path)),
-    );
+  /** See `CopyState`. Empty until the profile has the present ones. Cheap enough for each inspection. */
+  async shared(): Promise<Pick<CopyState, "settings" | "filesDigest">> {
+    const [{ here, observer }, { items = {} }] = [this.server, this];
+    const files = await Promise.all(pathsOfItems(here.paths, items).map((path) => here.account.stat(path)));
     const signature = [files.map((file) => file?.mtimeMs), observer.last?.subscribers].join();
-    if (signature === this.signature || this.chore.isRunning()) return;
-    this.signature = signature;
-    await this.refresh();
-  }
-
-  /** Before a switchover: waits until the standbys have seen a setting that was just made. The server goes on serving meanwhile. */
-  async handOver(signal: AbortSignal): Promise<void> {
-    const { here } = this.server;
-    // A file that cannot be read must not prevent the stop.
-    const isOutdated = (): Promise<boolean> => haveChanged(here, this.items?.all).catch(() => false);
-    const ageMs = (await waitFor(isOutdated(), { signal, limitMs: READ_MS }))
-      ? 0
-      : here.host.clock.nowMs() - (this.items?.sinceMs ?? -Infinity);
-    if (ageMs >= TAKEN_MS) return;
-    const limit = timeLimit(TAKEN_MS - ageMs, signal);
-    const untilSeen = async (): Promise<boolean> => {
-      do {
-        if (await isOutdated()) await this.refresh();
-        else if (await this.isSeenByStandbys(limit)) return true;
-        await pause(here.host.clock, ASK_AGAIN_MS, limit);
-      } while (!limit.aborted && this.chore.failure === undefined);
-      return false;
-    };
-    if (!(await waitFor(untilSeen(), { signal: limit })) && !signal.aborted)
-      eventReporter(EVENTS, here.host.log)("postgresql.settings-not-seen", {});
-  }
-
-  private async isSeenByStandbys(signal: AbortSignal): Promise<boolean> {
-    const { here, observer } = this.server;
-    const digests = await Promise.all(
-      (observer.last?.followerAddresses ?? []).map((address) => digestSeenAt(here, address, signal)),
-    );
-    return digests.every((digest) => digest === this.digest);
+    if (signature !== this.signature || this.isOutdated) {
+      this.isOutdated = !isDeepStrictEqual(await itemsOf(here, Object.keys(items)), this.items);
+      const isDue = signature !== this.signature || this.chore.failure === undefined;
+      if (isDue && !this.chore.isRunning()) {
+        this.signature = signature;
+        void this.refresh();
+      }
+    }
+    if (this.isOutdated || this.looked?.refusal !== undefined) return {};
+    return { settings: partsOf(items).settings, filesDigest: filesDigestOf(items) };
   }
 
   private async write(signal: AbortSignal): Promise<void> {
     const [{ here }, ask] = [this.server, this.server.asker(signal)];
     if (this.digest === undefined) await pause(here.host.clock, FIRST_MS, signal);
-    const earlier = [...Object.keys((await readBase(here)) ?? {}), ...(await readChanges(here))];
-    const configuration = await readConfiguration(here, ask, earlier);
-    const base = await noteChanges(here, configuration.items);
+    const configuration = await readConfiguration(here, ask, this.items);
     const { commits, plugins, icu, ...slots } = (await ask<Facts>(FACTS))[0] as Facts;
     const found = await this.survey(commits, signal);
     const { needs, startFiles } = await this.look(
@@ -169,7 +123,6 @@ export class ProfileWriter {
     const profile: Profile = {
       ...configuration,
       ...slots,
-      base,
       needs,
       startFiles,
       icu: found.providers.includes("i") ? icu : undefined,
@@ -182,9 +135,7 @@ export class ProfileWriter {
     await here.account.write(join(here.paths.data, PROFILE_FILE), text);
     if (this.digest !== digestOf(text))
       [this.digest, this.changedAtMs] = [digestOf(text), here.host.clock.nowMs()];
-    const isNew = !isDeepStrictEqual(configuration.items, this.items?.all ?? base);
-    const sinceMs = isNew ? here.host.clock.nowMs() : (this.items?.sinceMs ?? -Infinity);
-    this.items = { all: configuration.items, sinceMs };
+    this.items = configuration.items;
   }
 
   private async survey(commits: string, signal: AbortSignal): Promise<Survey> {

@@ -4,7 +4,7 @@ import { type CopySource, defineEvent, eventReporter, type Expendable, lastWords
 import type { Archive } from "./archive.js";
 import { BackgroundJob } from "./background-job.js";
 import { commitsAlone } from "./checks.js";
-import { restoreOwnItems, saveOwnItems, settleChanges } from "./configuration.js";
+import { rateOption } from "./copy-rate.js";
 import { canSpare, controlData, kept, spaceAt, timeStamp } from "./data-directory.js";
 import { setStartedAtBoot } from "./debian.js";
 import { identityOf, markComplete, markIncomplete, OWN_LABEL } from "./identity.js";
@@ -50,7 +50,12 @@ export class Replacement {
     this.job = new BackgroundJob(server.here);
   }
 
-  async copy(source: CopySource, signal: AbortSignal, expendable?: Expendable): Promise<void | false> {
+  async copy(
+    source: CopySource,
+    signal: AbortSignal,
+    expendable?: Expendable,
+    rate?: string,
+  ): Promise<void | false> {
     const { server, job } = this;
     const { here } = server;
     const { data } = here.paths;
@@ -76,13 +81,19 @@ export class Replacement {
         "--progress",
         "--no-manifest",
         "--no-password",
+        ...(await rateOption(
+          here,
+          route,
+          primary.bytes + Object.values(primary.tablespaces).reduce((sum, one) => sum + one, 0),
+          rate,
+          signal,
+        )),
         ...(plan.wal === undefined ? [] : [`--waldir=${plan.wal}`]),
       ];
       await job.start(key, ["pg_basebackup", "-D", data, "-d", toPrimary(here, route), ...options], signal);
     }
     if (!(await job.ended(signal))) throw new Error(await this.failure("pg_basebackup", signal));
     await here.account.write(join(data, "standby.signal"), "");
-    await settleChanges(here);
     await markComplete(here);
     await endPlan(here);
   }
@@ -111,7 +122,6 @@ export class Replacement {
       if (fork < start) return this.giveUp(`${source.node} does not have the log that it needs`);
       const end = positionOf(control["Minimum recovery ending location"]);
       await this.keepLog(fork, end, segmentBytes, signal).catch(() => signal.throwIfAborted());
-      await saveOwnItems(here);
       await markIncomplete(here);
       const options = [
         `--source-server=${toPrimary(here, route)}`,
@@ -130,7 +140,6 @@ export class Replacement {
       if (isUnchanged && /connection/.test(output)) throw new Error(reason);
       return this.giveUp(reason);
     }
-    await restoreOwnItems(here);
     // It is consistent only when it has applied the log up to the end of the rewind.
     await server.start(source, signal).catch(() => signal.throwIfAborted());
     const stall = new Stall(here);

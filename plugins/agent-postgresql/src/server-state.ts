@@ -4,6 +4,8 @@ import { FAILS_OVER, HELD, IS_OWN, IS_SUBSCRIBED, IS_SYNCED } from "./slots.js";
 
 export const STATE = `select pg_is_in_recovery() as "isStandby", position::float8, (pg_last_wal_receive_lsn() - '0/0')::float8 as received,
   (extract(epoch from pg_last_xact_replay_timestamp()) * 1000)::int8::float8 as "latestWriteMs",
+  case when pg_is_in_recovery() then (select nullif(received_tli, 0) from pg_stat_wal_receiver)
+    else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end as timeline,
   current_setting('primary_conninfo') as connection, current_setting('synchronous_standby_names') as names,
   current_setting('archive_mode') <> 'off' as archives, processes.*, slots.*, senders.*
   from (select case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_flush_lsn() end - '0/0' as position) as log,
@@ -12,21 +14,22 @@ export const STATE = `select pg_is_in_recovery() as "isStandby", position::float
     bool_or(backend_type = 'startup' and (wait_event_type ~ '^(Lock|Buffer)' or wait_event ~ '^RecoveryConflict')) is true as "awaitsQuery",
     bool_or(wait_event_type in ('IO', 'LWLock') and wait_event ~* '^wal(write|sync|init|insert|buf)') is true as "awaitsLog",
     min(backend_xid::text) filter (where wait_event = 'SyncRep') as unconfirmed from pg_stat_activity) as processes,
-  (select array_agg(slot_name::text order by slot_name) filter (where ${IS_SUBSCRIBED} and (${IS_SYNCED} or not pg_is_in_recovery())) as subscribers,
+  (select array_agg(slot_name::text order by slot_name) filter (where ${IS_SUBSCRIBED} and (${IS_SYNCED} or slot_type = 'physical' or not pg_is_in_recovery())) as subscribers,
     bool_or(${FAILS_OVER}) is true as "hasFailoverSlots", max(${HELD}) filter (where ${IS_OWN}) as "heldBytes" from pg_replication_slots as slot) as slots,
   lateral (select json_object_agg(application_name, greatest(position - (replay_lsn - '0/0'), 0)) as followers,
-    json_object_agg(application_name, flush_lsn - '0/0') as flushed, array_agg(host(client_addr)) as "followerAddresses" from pg_stat_replication
+    json_object_agg(application_name, flush_lsn - '0/0') as flushed from pg_stat_replication
     where usename = '${REPLICATION_ROLE}' and state = 'streaming' and replay_lsn is not null) as senders`;
 
 export interface ServerState {
   readonly isStandby: boolean;
   readonly position: number;
+  readonly timeline: number | null;
   readonly received: number | null;
   readonly latestWriteMs: number | null;
   readonly connection: string;
   readonly names: string;
   readonly archives: boolean;
-  /** The logical slots that it could serve as the primary. */
+  /** The slots of others that it could serve as the primary. */
   readonly subscribers: readonly string[] | null;
   readonly hasFailoverSlots: boolean;
   /** The most WAL that one of the agent's slots holds. */
@@ -45,5 +48,4 @@ export interface ServerState {
   /** By standby: the bytes that it has not applied, and the position that it has confirmed. */
   readonly followers: Readonly<Record<string, number>> | null;
   readonly flushed: Readonly<Record<string, number>> | null;
-  readonly followerAddresses: readonly string[] | null;
 }

@@ -11,6 +11,7 @@ import { controlData, isStandby } from "./data-directory.js";
 import { setStartedAtBoot, stopUnit, unitOf } from "./debian.js";
 import { Dormant } from "./dormant.js";
 import { keepEnvironment } from "./environment.js";
+import { HeldClients } from "./held-clients.js";
 import { markComplete } from "./identity.js";
 import type { Installation } from "./installation.js";
 import { higherLimits } from "./limits.js";
@@ -22,6 +23,7 @@ import { createRoles } from "./roles.js";
 import { lastComplaint } from "./server-log.js";
 import { type Ask, Session } from "./session.js";
 import { connectionTo, preparePassword, prepareSettings, REPLICATION_ROLE, serverFile } from "./settings.js";
+import { keepLocalSettings } from "./shared-settings.js";
 import { awaitedSlots } from "./slots.js";
 import { dropLastPlaceholders, setForced, skipTakenTimelines } from "./timelines.js";
 
@@ -49,6 +51,7 @@ export class Server {
   whyLimitsKept: string | undefined;
   /** Whether commits wait at all is a flag that only the checkpointer sets. This is the process in which it is known to be set. */
   private waitsIn: number | undefined;
+  private readonly clients: HeldClients;
 
   constructor(
     readonly here: Installation,
@@ -56,6 +59,7 @@ export class Server {
   ) {
     this.observer = new Observer(here);
     this.dormant = new Dormant(here);
+    this.clients = new HeldClients(here);
   }
 
   async running(): Promise<Postmaster> {
@@ -111,8 +115,9 @@ export class Server {
     await here.account.write(join(here.paths.data, "standby.signal"), "");
     await here.account.remove(join(here.paths.data, "recovery.signal"));
     await this.setSource(source, signal);
+    await keepLocalSettings(here);
     this.whyLimitsKept = undefined;
-    await this.launch(await higherLimits(here, signal), signal);
+    await this.launch(await higherLimits(here, signal), signal).finally(() => this.clients.release(signal));
     this.waitsIn = (await findPostmaster(here))?.pid;
   }
 
@@ -220,6 +225,7 @@ export class Server {
     if (confirmers.count === 0) return;
     if (this.waitsIn !== postmaster.pid) await this.checkpoint(signal);
     this.waitsIn = postmaster.pid;
+    if (confirmers.nodes.length === 0) return;
     const flushed = await this.flushed(signal);
     await this.here.until(
       async () =>
@@ -267,6 +273,7 @@ export class Server {
     const { here } = this;
     await this.launch(raised, signal);
     await here.until(async () => (await findPostmaster(here))?.isOpen !== false, signal);
+    await this.clients.release(signal);
     if ((await findPostmaster(here)) === undefined)
       throw new Error(`PostgreSQL does not start: ${await lastComplaint(here)}`);
   }
@@ -312,7 +319,12 @@ export class Server {
   private async prepareStop(signal: AbortSignal): Promise<void> {
     const flushed = (await isStandby(this.here)) ? undefined : await this.flushed(signal);
     await waitFor(this.checkpoint(signal), { signal });
-    if (flushed !== undefined) await this.asker(timeLimit(RELOAD_MS))(END_OTHER_SENDERS, [flushed]);
+    if (flushed === undefined) return;
+    const limit = timeLimit(RELOAD_MS);
+    await Promise.all([
+      this.asker(limit)(END_OTHER_SENDERS, [flushed]),
+      this.clients.hold((await this.running()).port, limit),
+    ]);
   }
 
   private async flushed(signal: AbortSignal): Promise<string | undefined> {

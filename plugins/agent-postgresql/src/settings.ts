@@ -7,6 +7,7 @@ import { pinned, type Settings } from "./contract.js";
 import { spaceAt } from "./data-directory.js";
 import type { Installation, Paths } from "./installation.js";
 import { listenAddresses, openDefaultFile } from "./listen.js";
+import { localFile } from "./shared-settings.js";
 
 /** A superuser without a password, as which only root on the same machine can connect. */
 export const AGENT_ROLE = "systole";
@@ -67,6 +68,9 @@ export async function prepareSettings(
     ["ssl", "wal_level", "unix_socket_directories"].map((name) => configured(here, name, signal)),
   );
   await upgradeSettings(here);
+  // The server would log at each reload that it is missing.
+  if (!(await here.account.exists(localFile(paths))))
+    await here.account.write(localFile(paths), "# This node's own settings. They count before all others.\n");
   const openDefault = (await here.account.exists(openDefaultFile(paths)))
     ? openDefaultFile(paths)
     : undefined;
@@ -92,9 +96,11 @@ export async function prepareSettings(
     ...(ssl !== "on" && (await ownCertificate(here, signal))),
   };
   const text = `# Written by Systole at each start. Your settings belong in the file that is included below.
-${OPERATORS_ADDRESSES}${listens}\n${linesOf(defaults)}${includeLine(paths)}${linesOf(needed)}`;
+${OPERATORS_ADDRESSES}${listens}\n${linesOf(defaults)}${includeLine(paths)}${localLine(paths)}${linesOf(needed)}`;
   await here.account.write(serverFile(paths), text);
 }
+
+const localLine = (paths: Paths): string => `include_if_exists ${quoted(localFile(paths))}\n`;
 
 function includeLine({ config }: Paths): string {
   return `include ${quoted(join(config, "postgresql.conf"))}\n`;
@@ -110,7 +116,10 @@ export async function upgradeSettings({ account, paths }: Installation): Promise
   // Otherwise the file is left from an earlier cluster.
   if ((await account.textOf(join(paths.data, "postmaster.opts")))?.includes("--listen_addresses=*"))
     await account.write(openDefaultFile(paths), linesOf({ listen_addresses: "*" }) + includeLine(paths));
-  return account.write(serverFile(paths), text.replace(SLOT_LIMIT, ""));
+  return account.write(
+    serverFile(paths),
+    text.replace(SLOT_LIMIT, "").replace(includeLine(paths), (line) => line + localLine(paths)),
+  );
 }
 
 /** `listen_addresses` as the server's file has it, and the operator's value from which that was made. */

@@ -4,7 +4,7 @@ import { advised, type Admission, errorText, type Release, type ServiceProposal 
 import { everyProcess } from "@systole/sdk/node";
 import { removeAccess } from "./access.js";
 import { Account, isRoot, nameOfUser, ofProcess, userOf } from "./account.js";
-import { writeRole } from "./auto-conf.js";
+import { writeRole, writeAltered } from "./auto-conf.js";
 import { checkDatabases, checkSettings } from "./checks.js";
 import { isMountPoint, isStandby, isUsed, kept } from "./data-directory.js";
 import { environmentFile } from "./environment.js";
@@ -17,12 +17,14 @@ import {
   startAlone,
   startCommand,
   unitOf,
+  giveUnitBack,
 } from "./debian.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
 import { openDefaultFile } from "./listen.js";
 import { findPostmaster } from "./postmaster.js";
 import { compare, factsOfPrimary, type PrimaryFacts, routeTo } from "./primary-facts.js";
 import { AGENT_ROLE, configured, REPLICATION_ROLE, serverFile } from "./settings.js";
+import { localSettings, sharedSettings } from "./shared-settings.js";
 import { ownSlots } from "./slots.js";
 import type { AskIn } from "./survey.js";
 import { asOwner, whyNotTaken } from "./takeover.js";
@@ -208,7 +210,8 @@ export async function release(
   const { account } = here;
   const { data, config, work } = here.paths;
   if (!(await account.exists(work)) || (await findPostmaster(here)) !== undefined) return [];
-  for (const name of ["pgpass", "unarchived", "forced"]) await account.remove(join(work, name));
+  await giveUnitBack(here, signal);
+  for (const name of ["pgpass", "unarchived", "forced", "note"]) await account.remove(join(work, name));
   await account.remove(openDefaultFile(here.paths));
   if ((await identityOf(here)) === undefined) return [`${data} has no complete database.`];
   const [signalFile, command] = [join(data, "standby.signal"), startCommand(here.paths)];
@@ -217,6 +220,8 @@ export async function release(
   const isCopy = (await isStandby(here)) || lastStart.includes(serverFile(here.paths));
   const isBehind = isCopy && !hasLatestData;
   if (isCopy) await writeRole(here, {});
+  // The server no longer reads local.conf.
+  if (isCopy) await writeAltered(here, { ...(await sharedSettings(here)), ...(await localSettings(here)) });
   // Nobody would advance the agent's slots, so they would fill the disk.
   const slots = (await ownSlots(here)).map((name) => join(data, "pg_replslot", name));
   if (isCopy) await account.run(["rm", "-rf", ...slots], signal);

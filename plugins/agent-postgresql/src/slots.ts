@@ -17,7 +17,7 @@ export const IS_OWN = "(slot_name like 'systole\\_%' and slot_type = 'physical')
 /** Columns that only later versions have are read from the row as JSON. */
 export const FAILS_OVER = "(to_jsonb(slot) ->> 'failover')::bool";
 export const IS_SYNCED = "(to_jsonb(slot) ->> 'synced')::bool";
-export const IS_SUBSCRIBED = `(slot_type = 'logical' and not temporary and wal_status <> 'lost' and to_jsonb(slot) ->> 'invalidation_reason' is null)`;
+export const IS_SUBSCRIBED = `(not ${IS_OWN} and not temporary and wal_status <> 'lost' and to_jsonb(slot) ->> 'invalidation_reason' is null)`;
 
 const IS_NOTED = "slot_name = any ($1) and slot_type = 'physical'";
 /** The bytes of WAL that a slot holds. */

@@ -11,7 +11,7 @@ it.each([
 ])("gives notice only when it knows what is archived: %o", ({ archives, unarchived, notice }) => {
   const server = { observer: { last: { archives }, pendingSettings: [] } };
   const upkeep = new Upkeep(server as unknown as Server, { unarchived } as Archive);
-  const profile = { digest: "abc", refreshIfChanged: async () => {}, trouble() {}, unreplicated() {} };
+  const profile = { digest: "abc", trouble() {}, unreplicated() {} };
   upkeep.profile = profile as unknown as ProfileWriter;
   expect(upkeep.findings({ server: "running", isPrimary: true, pid: 1 }).notice).toBe(notice);
 });

@@ -5,11 +5,11 @@ import { ifRefused } from "./account.js";
 import { type Archive, ARCHIVER, type Archiver } from "./archive.js";
 import { checkSettings } from "./checks.js";
 import { Comparison } from "./comparison.js";
-import { haveChanged } from "./configuration.js";
+import { standInForUnit } from "./debian.js";
 import { keepId } from "./identity.js";
 import { higherLimits, isLimit, overriddenLimits } from "./limits.js";
 import { entriesOf, openDefaultFile, uncovered } from "./listen.js";
-import { loadCopies, type Postmaster } from "./postmaster.js";
+import { loadCopies, type Postmaster, replacedCode } from "./postmaster.js";
 import { ProfileWriter } from "./profile.js";
 import { admitRewind, keepRoles, verifierOf } from "./roles.js";
 import type { Server } from "./server.js";
@@ -21,6 +21,7 @@ import {
   serverFile,
   upgradeSettings,
 } from "./settings.js";
+import { keepLocalSettings, migrateOwnSettings, sharedSettings } from "./shared-settings.js";
 import {
   advanceSlot,
   advanceToStandbys,
@@ -57,6 +58,7 @@ export class Upkeep {
   private outdatedSinceMs: number | undefined;
   /** The postmaster that lacks an address of the cluster, and would start again. */
   private unreachable: number | undefined;
+  private migratedCopy: string | undefined;
   private slotTrouble: string | undefined;
   private password: { readonly text: string; readonly verifier: string } | undefined;
 
@@ -71,7 +73,6 @@ export class Upkeep {
   findings({ isPrimary = false, pid }: CopyState): Partial<CopyState> {
     const { server, profile, archive, stall, slotTrouble } = this;
     const ofLimits = server.observer.pendingSettings.some(isLimit) ? server.whyLimitsKept : undefined;
-    if (isPrimary) void profile?.refreshIfChanged().catch(() => undefined);
     // A notice without the position lets the standbys drop the log that is not archived.
     const knowsArchive = archive.unarchived !== undefined || server.observer.last?.archives !== true;
     const found = isPrimary
@@ -82,6 +83,7 @@ export class Upkeep {
         }
       : {
           lacks: this.comparison?.lacks(),
+          filesDigest: this.comparison?.filesDigest,
           cannotFollow: stall.cannotFollow,
           hasDiverged: stall.hasDiverged,
           reason: stall.unreachable,
@@ -91,6 +93,19 @@ export class Upkeep {
       ...Object.fromEntries(Object.entries(found).filter(([, value]) => value !== undefined)),
       ...(pid === this.unreachable && { mustRestart: true }),
     };
+  }
+
+  /** See `CopyState.settings`. */
+  async shared({
+    copyId,
+    isPrimary,
+    server,
+  }: CopyState): Promise<Pick<CopyState, "settings" | "filesDigest">> {
+    const { here } = this.server;
+    if (copyId === undefined || server === "unmanaged") return {};
+    if (this.migratedCopy !== copyId) await migrateOwnSettings(here, isPrimary !== true);
+    this.migratedCopy = copyId;
+    return isPrimary === true ? (this.profile?.shared() ?? {}) : { settings: await sharedSettings(here) };
   }
 
   async run(others: readonly string[], notice: string | undefined, signal: AbortSignal): Promise<void> {
@@ -108,6 +123,8 @@ export class Upkeep {
     else await this.ofStandby(notice, signal);
     this.slotTrouble = await whySlotFillsDisk(server.here, ask);
     await this.keepRules(signal);
+    server.observer.replacedCode = replacedCode(postmaster);
+    await standInForUnit(server.here, signal);
   }
 
   /** See access.ts for why a standby waits. */
@@ -128,20 +145,13 @@ export class Upkeep {
     await server.reload(signal);
   }
 
-  /** See `ProfileWriter.handOver`. A primary may be stopped before its first upkeep, or just after a change of its roles. */
-  async handOver(signal: AbortSignal): Promise<void> {
-    const { here, observer } = this.server;
-    const begin = async (): Promise<void> => {
-      if (!(await this.server.running()).isOwn) return;
-      await this.keepPassword(signal).catch(() => undefined);
-      if (this.profile === undefined && (await haveChanged(here))) await this.asPrimary(signal);
-    };
-    if (observer.last?.isStandby === false)
+  /** A primary may be stopped just after a change of its roles. */
+  async beforeStop(signal: AbortSignal): Promise<void> {
+    if (this.server.observer.last?.isStandby === false)
       await waitFor(
-        begin().catch(() => undefined),
+        this.keepPassword(signal).catch(() => undefined),
         { signal, limitMs: BEGIN_MS },
       );
-    await this.profile?.handOver(signal);
   }
 
   /** Every copy follows the file of the password, and the primary keeps the roles. While that file cannot be read, its last password counts. */
@@ -194,6 +204,8 @@ export class Upkeep {
     archive.forget();
     void archive.flush(signal);
     await server.keepRole(signal);
+    // local.conf may have changed.
+    if (await keepLocalSettings(server.here)) await server.reload(signal);
     const isPaused = (await ask("select where pg_is_wal_replay_paused()")).length > 0;
     // It has paused because the primary has higher limits. Going on ends the server, and the next one starts with those.
     if (isPaused && (await this.hasLowerLimits(signal))) await ask("select pg_wal_replay_resume()");

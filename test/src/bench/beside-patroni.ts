@@ -1,4 +1,6 @@
 // `npm run bench:database -- --against patroni`: three nodes of PostgreSQL through three acts, under Systole as `init` makes it, and under Patroni.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { ADDRESS, type Machine } from "../databases/database.js";
 import { NativeLab } from "../databases/native-lab.js";
 import {
@@ -22,6 +24,11 @@ interface Contender {
   whole(): Promise<Machine>;
   switchOver(primary: Machine): Promise<unknown>;
   boot(machine: Machine): Promise<unknown>;
+}
+
+interface Options {
+  readonly runs: number;
+  readonly hasPooler: boolean;
 }
 
 const REST_MS = 4000;
@@ -71,15 +78,26 @@ const ACTS: Readonly<Record<string, (contender: Contender, primary: Machine) => 
   "lost machine": ({ native }, { name }) => native.lab.power.switchOff(name),
 };
 
+/** Starts a PgBouncer with its defaults for each of the contender's hosts, on the client's machine. Returns their addresses. */
+function startPoolers({ native: { lab }, hosts }: Contender): readonly string[] {
+  return hosts.map((host, index) => {
+    const [address, path] = [`127.0.0.${index + 1}`, join(lab.directory, `pooler-${index}.ini`)];
+    const settings = `listen_addr = ${address}\nlisten_port = 5432\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\nuser = postgres`;
+    writeFileSync(path, `[databases]\npostgres = host=${host} user=postgres\n[pgbouncer]\n${settings}\n`);
+    lab.client.spawn(["pgbouncer", path], ["ignore", "ignore", "ignore"]);
+    return address;
+  });
+}
+
 /** By act: the seconds without writes in each run. Also the number of acknowledged rows that are missing in the end. */
 async function measure(
   contender: Contender,
-  runs: number,
+  { runs, hasPooler }: Options,
 ): Promise<{ seconds: Map<string, number[]>; lost: number }> {
   const { native } = contender;
   const { lab } = native;
   const seconds = new Map(Object.keys(ACTS).map((act): [string, number[]] => [act, []]));
-  native.write(...contender.hosts);
+  native.write(...(hasPooler ? startPoolers(contender) : contender.hosts));
   for (let run = 0; run < runs; run += 1)
     for (const [act, perform] of Object.entries(ACTS)) {
       const primary = await contender.whole();
@@ -97,12 +115,12 @@ async function measure(
   return { seconds, lost: (await native.lostRows((await contender.whole()).address)).length };
 }
 
-export async function besidePatroni(runs: number): Promise<void> {
+export async function besidePatroni(options: Options): Promise<void> {
   const results = [];
   for (const [name, open] of Object.entries(CONTENDERS)) {
     console.error(`${name} …`);
     const contender = await open();
-    results.push(await measure(contender, runs).finally(() => contender.native.lab.close()));
+    results.push(await measure(contender, options).finally(() => contender.native.lab.close()));
     console.error(Object.fromEntries(results.at(-1)?.seconds ?? []));
   }
   const rows = [];
@@ -124,6 +142,6 @@ export async function besidePatroni(runs: number): Promise<void> {
     ]),
   );
   console.log(
-    `Medians (min-max) of ${runs}. Systole has the preset vm, in which a silent node counts as dead after 5 s.`,
+    `Medians (min-max) of ${options.runs}. Systole has the preset vm, in which a silent node counts as dead after 5 s.`,
   );
 }

@@ -85,7 +85,11 @@ function cpuSecondsOf({ nodes }: Lab): number {
 function ticksOf(pid: number): readonly number[] {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    return stat.slice(stat.lastIndexOf(") ") + 2).split(" ").slice(11, 15).map(Number);
+    return stat
+      .slice(stat.lastIndexOf(") ") + 2)
+      .split(" ")
+      .slice(11, 15)
+      .map(Number);
   } catch {
     return [];
   }

@@ -1,6 +1,6 @@
 // `npm run bench:database`: a replicated database through four acts, under Systole and under Pacemaker in turns, with the same agent and the same time
 // until a silent node counts as dead. Prints how long the client could not write. Not a test: nothing here passes or fails.
-// Usage: node database.js [--against pacemaker|patroni] [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]
+// Usage: node database.js [--against pacemaker|patroni [--pgbouncer]] [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]
 import { parseArgs } from "node:util";
 import { type Outcome, playActs } from "../databases/acts.js";
 import { startDatabase } from "../databases/database-lab.js";
@@ -14,6 +14,7 @@ import { alignColumns, type Figures, figuresOf, ratioOf, secondsCell } from "./c
 const { values } = parseArgs({
   options: {
     against: { type: "string", default: "pacemaker" },
+    pgbouncer: { type: "boolean", default: false },
     agent: { type: "string", default: "pgsqlms" },
     nodes: { type: "string", default: "3" },
     runs: { type: "string", default: "3" },
@@ -23,13 +24,13 @@ const database = [PAF, PGSQL, REDIS, MARIADB, GALERA].find(({ agent }) => agent 
 const isKnown = ["pacemaker", "patroni"].includes(values.against);
 if (!isKnown || database === undefined || !/^[23]$/.test(values.nodes) || !/^[1-9]\d?$/.test(values.runs)) {
   console.error(
-    "Usage: npm run bench:database -- [--against pacemaker|patroni] [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]",
+    "Usage: npm run bench:database -- [--against pacemaker|patroni [--pgbouncer]] [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]",
   );
   process.exit(64);
 }
 
 if (values.against === "patroni") {
-  await besidePatroni(Number(values.runs));
+  await besidePatroni({ runs: Number(values.runs), hasPooler: values.pgbouncer });
   process.exit(0);
 }
 

@@ -70,6 +70,22 @@ it("lets a node that was off catch up, with a new secret file, and with its new 
   expect(await alpha.must("config history")).toContain("hook.url changed");
 });
 
+it("keeps the edit of a secret file whose `apply` was refused, when another change comes", async () => {
+  const { alpha, bravo, charlie } = await three();
+  alpha.write(HOOK, "http://192.0.2.99/first\n", 0o600);
+  await set(alpha, { alerts: [{ webhook: { file: HOOK }, on: ["drill.failed"] }] }).must("apply");
+  for (const one of [bravo, charlie]) one.write(HOOK, `http://192.0.2.99/${one.name}\n`, 0o600);
+  const text = textOf(bravo);
+  set(bravo, { groups: { ...fileOf(bravo).groups, more: { resources: [charlie.card.address] } } });
+  expect(await ask(bravo, "apply")).toMatchObject(failed("nothing was changed on any node"));
+  bravo.write("/etc/ha.d/systole.yaml", text);
+  await set(alpha, { defaults: { "failure-timeout": "7m" } }).must("apply");
+  expect([bravo.read(HOOK), charlie.read(HOOK)]).toEqual([
+    "http://192.0.2.99/bravo\n",
+    "http://192.0.2.99/charlie\n",
+  ]);
+});
+
 it("goes on when the node of the command is lost", async () => {
   const { cluster, alpha, bravo, charlie, atRest } = await three();
   void set(bravo, deadtime("7s")).systole("apply");

@@ -175,9 +175,9 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
           await expect
             .poll(status, SOON)
             .toMatch(/archiver is stuck at \w+: archive command failed with exit code 1/);
-          await expect
-            .poll(status, SOON)
-            .toContain(`${lacking.name} lacks ${DISK}/own.so; the primary's setting work_mem`);
+          await expect.poll(status, SOON).toContain(`${lacking.name} lacks ${DISK}/own.so`);
+          await expect.poll(() => shown(lacking, "work_mem"), SOON).toBe(await shown(primary, "work_mem"));
+          expect(await said(lacking, "events")).toContain("replaced its own change of work_mem");
           await expect.poll(() => shown(ready, "lock_timeout"), SOON).toBe("9s");
           // A restore on another machine has taken the next timeline.
           const timeline = Number.parseInt((await nextSegment(primary)).slice(0, 8), 16);
@@ -194,7 +194,6 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
           expect(await nextSegment(ready)).toMatch(new RegExp(`^0000000${timeline + 2}`));
           if (!isDebian) await expectSubscribed();
           await native.sql(ready, "drop function triggered_change_notification");
-          await alter(lacking, "set work_mem = '7MB'");
           await native.lab.power.switchOn(primary.name);
           await healthy();
         },

@@ -3,7 +3,7 @@
 //
 // Every write survives a merge, so a coordinator that is about to lose its quorum, or to be fenced, should make none. It calls the roll first.
 import { eventEffect } from "../../events/index.js";
-import { JOB_LOCK } from "../../ports/cluster-record.js";
+import { OWN_VALUES } from "../../ports/cluster-record.js";
 import type { PolicyOutput, RecordStamp } from "../../ports/index.js";
 import { Fetches } from "../consensus/fetches.js";
 import { RECORD_LIMITS } from "../limits.js";
@@ -224,8 +224,7 @@ export class ByMerging {
   }
 
   private readonly judge: Judge = (change, record) => {
-    // A job begins only while all nodes answer, so no two sides can take its lock.
-    if (change.kind === "value" && change.key !== JOB_LOCK)
+    if (change.kind === "value" && !change.key.startsWith(OWN_VALUES))
       return { refused: "the cluster has no consensus; `systole record` shows why" };
     return this.init.judge(change, record);
   };

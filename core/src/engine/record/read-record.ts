@@ -30,10 +30,13 @@ const maintenance: Read<"cluster" | readonly string[]> = (value, place) =>
 const duration: Read<number> = (value, place) =>
   count(value, place) || refuse(place, "a time of 1 ms or more");
 
-const attributeValue: Read<string> = (value, place) =>
-  typeof value === "string" && value.length <= PLACEMENT_LIMITS.attributeCharacters
-    ? value
-    : refuse(place, `a text of at most ${PLACEMENT_LIMITS.attributeCharacters} characters`);
+const textOf =
+  (most: number): Read<string> =>
+  (value, place) =>
+    typeof value === "string" && value.length <= most
+      ? value
+      : refuse(place, `a text of at most ${most} characters`);
+const attributeValue = textOf(PLACEMENT_LIMITS.attributeCharacters);
 export const ATTRIBUTE = { name, value: maybe(attributeValue) };
 
 const wish = fields<RecordedWish>({
@@ -90,7 +93,7 @@ const change = variant<RecordChange>({
   configuration: { text, base: maybe(text), members: maybe(members) },
   members: { members },
   choose: { setting: text, side: oneOf("kept", "other") },
-  value: { key: name, version: count, value: maybe(attributeValue) },
+  value: { key: name, version: count, value: maybe(textOf(PLACEMENT_LIMITS.valueCharacters)) },
   barrier: {},
 });
 

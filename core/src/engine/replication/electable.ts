@@ -2,6 +2,7 @@
 import { CANNOT_SAVE, isCommitted, whyNoElection } from "./agreement.js";
 import { isOnNode, namesOfCopy, nodesOf } from "./copy-names.js";
 import { type Facts, type HeardPeer, heardPeers } from "./facts.js";
+import { ROLLED_BACK } from "./rollback.js";
 import { covers, isSameBallot, type SyncSet } from "./sync-set.js";
 
 /** What a copy with current data knows. For a forecast, its report stands for its note. */
@@ -32,6 +33,7 @@ function whyNotSealed({ name, report, isMaintained }: HeardPeer): string | undef
   if (report.data === "foreign" && report.isNew === true)
     return `${name} has data, but has lost the state directory that says which`;
   if (report.data !== "current") return `${name} has other data now`;
+  if (report.isRolledBack === true) return `the copy on ${name} ${ROLLED_BACK}`;
   if (isMaintained) return `the copy on ${name} is in maintenance`;
   if (report.cannotSave === true) return `${name} ${CANNOT_SAVE}`;
   if (report.isAvailable) return undefined;

@@ -25,6 +25,7 @@ import {
   sourceOf,
   wait,
 } from "./facts.js";
+import { ROLLED_BACK, hasLostLog, isRolledBack } from "./rollback.js";
 import {
   type Ballot,
   confirmersAmong,
@@ -36,6 +37,7 @@ import {
 
 /** A forced promotion must also outrank the ballots that an absent node has opened unseen. */
 const FORCED_TERMS = 10;
+const ONLY_COPY = { ...NO_CONFIRMERS, isOnlyCopy: true };
 
 /** For a running standby whose data is current. */
 export function electionStep(facts: Facts, syncSet: SyncSet, memory: Memory): ReplicaStep {
@@ -45,10 +47,12 @@ export function electionStep(facts: Facts, syncSet: SyncSet, memory: Memory): Re
   if (whyUndecided(facts, syncSet) !== undefined) return wait("waiting", obstacle);
   const before = prepareStep(facts) ?? (isSealed(facts, memory) ? undefined : drainStep(facts, memory));
   if (before !== undefined) return before;
+  if (isRolledBack(facts)) return wait("waiting", `it ${ROLLED_BACK}`);
   const sealed = heardPeers(facts).filter(
     ({ report }) =>
       (report.isSealed || report.sealedAt !== undefined) &&
       report.data === "current" &&
+      !hasLostLog(report.name, report.sealedAt ?? report.position, facts) &&
       isSameBallot(report.ballot, note.ballot) &&
       isSameBallot(report.syncSet, syncSet),
   );
@@ -97,13 +101,19 @@ function proposal(facts: Facts, before: SyncSet, level: readonly HeardPeer[], me
   for (const { name } of level) memory.streamedAtMs.set(name, nowMs);
   const history = [...before.history, { ...note.ballot, start: copy.position ?? 0 }];
   const confirmers = canAgreeWithoutOne(facts) ? confirmersAmong(names, peers.length + 1) : NO_CONFIRMERS;
-  return establish(facts, note.ballot, confirmers, history.slice(-REPLICATION_LIMITS.history));
+  const { isOnlyCopy } = before;
+  return establish(
+    facts,
+    note.ballot,
+    { ...confirmers, isOnlyCopy },
+    history.slice(-REPLICATION_LIMITS.history),
+  );
 }
 
 function establish(
   facts: Facts,
   ballot: Ballot,
-  confirmers: Confirmers,
+  confirmers: Confirmers & Pick<SyncSet, "isOnlyCopy">,
   history: SyncSet["history"],
   isCommitted?: boolean,
 ): ReplicaStep {
@@ -159,14 +169,14 @@ export function foundingStep(facts: Facts, memory: Memory): ReplicaStep {
   return (
     prepareStep(facts) ??
     foundStep(facts, memory) ??
-    establish(facts, note.ballot, NO_CONFIRMERS, [{ ...note.ballot, start: 0 }])
+    establish(facts, note.ballot, ONLY_COPY, [{ ...note.ballot, start: 0 }])
   );
 }
 
 /** Declares that this copy has everything. The history begins anew, so all others are copied, and keep what they had. */
 export function forcedStep(facts: Facts, memory: Memory): ReplicaStep {
   const ballot = { term: facts.note.ballot.term + FORCED_TERMS, leader: facts.self };
-  return foundStep(facts, memory) ?? establish(facts, ballot, NO_CONFIRMERS, [{ ...ballot, start: 0 }], true);
+  return foundStep(facts, memory) ?? establish(facts, ballot, ONLY_COPY, [{ ...ballot, start: 0 }], true);
 }
 
 function foundStep({ copy }: Facts, memory: Memory): ReplicaStep | undefined {

@@ -68,6 +68,13 @@ export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemo
   readonly progress?: number | undefined;
   readonly data: Data;
   readonly position?: number | undefined;
+  readonly timeline?: number | undefined;
+  /** These two are as in rollback.ts. */
+  readonly reached?: Readonly<Record<string, number>> | undefined;
+  readonly isRolledBack?: boolean | undefined;
+  /** The number of the shared settings that it has. */
+  readonly settingsNumber?: number | undefined;
+  readonly filesDigest?: string | undefined;
   /** Since its promise it has been drained: it confirms nothing for a lower ballot, and `position` includes all that it ever did. */
   readonly isSealed: boolean;
   /** It is as good as sealed, but still applies its log, which ends here at the latest. */
@@ -83,6 +90,9 @@ export interface Report extends Ledger, Pick<Note, "copyId" | "forks" | "wasRemo
   readonly isClosed?: boolean | undefined;
   readonly followers?: CopyState["followers"] | undefined;
   readonly stuckFollowers?: readonly string[] | undefined;
+  readonly lateFollowers?: readonly string[] | undefined;
+  /** It is among the primary's `lateFollowers`. */
+  readonly isLate?: boolean | undefined;
   readonly confirmers?: Confirmers | undefined;
   /** The new standbys among `confirmers`. They may still lack writes that were acknowledged without them. */
   readonly joining?: readonly string[] | undefined;
@@ -116,6 +126,10 @@ export interface Facts {
   readonly peers: readonly Peer[];
   readonly hasConsensus: boolean;
   readonly hasFencing: boolean;
+  /** See `PromotionRules`. */
+  readonly commitsAlone: boolean | undefined;
+  /** See rollback.ts. */
+  readonly reached: Readonly<Record<string, number>>;
   /** See `AgreementView.era`. */
   readonly era: number;
   /** The value in the cluster record, as far as this node has learnt it. */

@@ -12,6 +12,7 @@ import {
   type Report,
 } from "./facts.js";
 import { mayResume } from "./primary.js";
+import { isRolledBack } from "./rollback.js";
 
 /** Whether this standby, whose data is current, could be promoted soon. */
 export function isFit(facts: Facts, memory: Memory): boolean {
@@ -31,15 +32,16 @@ export function isFit(facts: Facts, memory: Memory): boolean {
   return (
     !facts.isMaintained &&
     !facts.cannotSave &&
+    !isRolledBack(facts) &&
     !sealable(facts).some(({ report }) => isOutOfReach(report)) &&
     whyNotElectable(facts, note.syncSet) === undefined
   );
 }
 
-/** For placement, which promotes the copy with the highest, but none below 0. */
-export function scoreOf({ mayLead, state, isDormant, lacks }: Report): number {
+/** For placement, which promotes the copy with the highest, but none below 0. The address for reading needs 1 or more. */
+export function scoreOf({ mayLead, state, isDormant, lacks, isLate }: Report): number {
   if (!mayLead) return -1;
-  return state === "primary" || isDormant === true ? 2 : Number(lacks === undefined);
+  return state === "primary" || isDormant === true ? 2 : Number(lacks === undefined && isLate !== true);
 }
 
 export function givesWay(facts: Facts): boolean {

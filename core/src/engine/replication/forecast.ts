@@ -1,5 +1,6 @@
 // Which copies could acknowledge writes after a loss. It asks the rules of the primary and of the election, from where each remaining copy stands.
 import { canAgreeWithoutOne, CANNOT_SAVE, whyNoElection } from "./agreement.js";
+import { mayCommitAlone } from "./alone.js";
 import { nodesOf } from "./copy-names.js";
 import {
   type Candidacy,
@@ -23,7 +24,7 @@ import {
 import { confirmersAmong, covers, implies, latestOf, type Ledger, type SyncSet } from "./sync-set.js";
 
 /** The cluster from outside: `peers` are all its nodes. */
-export type Copies = Omit<Candidacy, "self" | "note">;
+export type Copies = Omit<Candidacy, "self" | "note"> & Pick<Facts, "commitsAlone">;
 
 export interface CopyLoss {
   readonly nodes: readonly string[];
@@ -52,8 +53,16 @@ export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
   if (syncSet === undefined) return { primaries: [], why: "no copy has been chosen as the first" };
   const [copies, primary] = [after(before, loss), livePrimary({ ...before, note: ledger })];
   const whyNoRecord = copies.hasConsensus && loss.how !== "deleted" ? loss.whyNoRecord : undefined;
+  const members = copies.peers.filter(
+    ({ name }) => loss.how !== "deleted" || !loss.nodes.includes(name),
+  ).length;
+  const whyAlone = (name: string): string | undefined =>
+    mayCommitAlone(members, copies.commitsAlone, syncSet) ||
+    stayingPeers(copies).some((one) => one.name !== name)
+      ? undefined
+      : `the commits of ${name} would wait for a standby`;
   if (primary !== undefined && !loss.nodes.includes(primary.name)) {
-    const why = whyNotGoingOn(primary, copies, syncSet, whyNoRecord);
+    const why = whyNotGoingOn(primary, copies, syncSet, whyNoRecord) ?? whyAlone(primary.name);
     return why === undefined ? { primaries: [primary.name] } : { primaries: [], why };
   }
   const candidates = stayingPeers(copies);
@@ -62,7 +71,8 @@ export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
       whyNotElectable(candidacyOf(one, copies, ledger), syncSet) ??
       whyNoRecord ??
       (primary && whyBehind(one, primary, covers(namesOf(candidates), syncSet))) ??
-      (primary && one.report.lacks && `${one.name} lacks ${one.report.lacks}`),
+      (primary && one.report.lacks && `${one.name} lacks ${one.report.lacks}`) ??
+      (primary && whyAlone(one.name)),
   );
   const primaries = candidates.flatMap(({ name }, index) => (obstacles[index] === undefined ? name : []));
   if (primaries.length > 0) return { primaries };
@@ -124,7 +134,8 @@ function whyNotGoingOn(
 
 /** The two usual reasons, in plainer words than the election has. */
 function whyNoFailover(primary: HeardPeer, copies: Copies): string | undefined {
-  if (primary.report.confirmers?.count === 0) return `no standby confirms the writes of ${primary.name}`;
+  if (primary.report.confirmers?.nodes.length === 0)
+    return `no standby confirms the writes of ${primary.name}`;
   return canAgreeWithoutOne(candidacyOf(primary, copies, primary.report))
     ? undefined
     : "without a third vote or fencing, a standby takes over only in a planned move";

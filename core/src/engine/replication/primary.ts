@@ -3,8 +3,11 @@
 // 1. If the standbys that should confirm do not imply the sync set, a weaker one is committed first.
 // 2. They are put in force, and get all that was acknowledged before.
 // 3. The sync set says so.
+//
+// alone.ts says what happens when no standby is left.
 import type { Confirmers } from "../../ports/index.js";
 import { canAgreeWithoutOne, commitStep, proposed } from "./agreement.js";
+import { NOBODY, canAwaitStandbys, mayCommitAlone } from "./alone.js";
 import { confirmerOn } from "./copy-names.js";
 import { isOfFormerEra, namesOf, sealable, whyUndecided } from "./electable.js";
 import {
@@ -33,24 +36,32 @@ import {
   weakerThan,
 } from "./sync-set.js";
 
-/** For the leader of an established ballot, whose server is running. */
-export function primaryStep(facts: Facts, syncSet: SyncSet, memory: Memory): ReplicaStep {
+const RESTART: ReplicaStep = { kind: "restart" };
+
+/** For the leader of an established ballot, whose server is running. `isServing`: it has been the primary since its promotion. */
+export function primaryStep(facts: Facts, syncSet: SyncSet, memory: Memory, isServing = false): ReplicaStep {
   const { copy } = facts;
   const committing = commitStep(facts);
   if (committing !== undefined) return committing;
   const wanted = wantedConfirmers(facts, memory);
+  const mustWait = wanted.count === 0 && !mayCommitAlone(facts.peers.length + 1, facts.commitsAlone, syncSet);
+  const enforced = mustWait ? NOBODY : wanted;
   if (copy.isPrimary !== true) {
     const { nodes, count } = syncSet;
-    return drainStep(facts, memory) ?? { kind: "lead", confirmers: count > 0 ? { nodes, count } : wanted };
+    return drainStep(facts, memory) ?? { kind: "lead", confirmers: count > 0 ? { nodes, count } : enforced };
   }
+  const restart = memory.order === "restart" || copy.mustRestart === true ? RESTART : undefined;
+  if (mustWait && isServing && canAwaitStandbys(facts, syncSet)) return restart ?? wait("primary");
   if (!implies(wanted, syncSet))
     return unsavedStep(facts, syncSet) ?? revise(facts, syncSet, weakerThan(wanted, syncSet));
-  if (!isSameConfirmers(memory.confirmed, wanted) || !isSameConfirmers(copy.confirmers, wanted))
-    return { kind: "confirm", confirmers: wanted };
-  if (memory.order === "restart" || copy.mustRestart === true) return { kind: "restart" };
+  if (!isSameConfirmers(memory.confirmed, enforced) || !isSameConfirmers(copy.confirmers, enforced))
+    return { kind: "confirm", confirmers: enforced };
+  if (restart !== undefined) return restart;
   // Where no standby takes over by itself, stating nothing lets the primary go on without asking anybody.
   const stated = canAgreeWithoutOne(facts) ? wanted : NO_CONFIRMERS;
   const lacksEra = isOfFormerEra(syncSet, facts) || (facts.hasConsensus && syncSet.era === undefined);
+  if (syncSet.isOnlyCopy === true && wanted.count > 0)
+    return revise(facts, { ...syncSet, isOnlyCopy: undefined }, stated);
   return isSameConfirmers(syncSet, stated) && !lacksEra ? wait("primary") : revise(facts, syncSet, stated);
 }
 
@@ -75,7 +86,7 @@ export function handOverStep(facts: Facts, { enforced }: Memory): ReplicaStep | 
   const { self, note, cannotSave } = facts;
   if (!isEstablished(note) || note.ballot.leader !== self || cannotSave || canAgreeWithoutOne(facts))
     return undefined;
-  return note.syncSet.count === 0 && enforced !== undefined && enforced.count > 0
+  return note.syncSet.count === 0 && enforced !== undefined && enforced.nodes.length > 0
     ? revise(facts, note.syncSet, enforced)
     : undefined;
 }
@@ -84,7 +95,8 @@ export function handOverStep(facts: Facts, { enforced }: Memory): ReplicaStep | 
 export function hasSuccessor(facts: Facts, { confirmed }: Memory): boolean {
   const [{ syncSet }, others] = [facts.note, sealable(facts)];
   if (syncSet === undefined || !others.some(({ report }) => report.mayLead)) return false;
-  return covers(namesOf(others), canAgreeWithoutOne(facts) ? syncSet : { ...syncSet, ...confirmed });
+  const isEnforced = !canAgreeWithoutOne(facts) && confirmed?.nodes.length !== 0;
+  return covers(namesOf(others), isEnforced ? { ...syncSet, ...confirmed } : syncSet);
 }
 
 /** The leader of a ballot is promoted once. Only where no other copy can have been elected does it go on with the same one after a restart. */

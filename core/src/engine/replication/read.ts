@@ -1,5 +1,6 @@
 // Reads notes, reports and the value in the cluster record, which are JSON.
 import { type Confirmers, parsedJson, type ReplicaState } from "../../ports/index.js";
+import type { CopySettings } from "../../ports/replication.js";
 import {
   count,
   fields,
@@ -28,6 +29,7 @@ const syncSet = fields<SyncSet>({
   identity: text,
   era: maybe(count),
   history,
+  isOnlyCopy: maybe(flag),
   wallMs: time,
 });
 const LEDGER = { ballot, syncSet: maybe(syncSet) };
@@ -38,6 +40,17 @@ function fromJson<Value>(read: Read<Value>): (written: string | undefined) => Va
 }
 
 export const readLedger = fromJson(fields<Ledger>(LEDGER));
+
+/** The settings that the primary of a database has published. A later `number` replaces an earlier one. */
+export interface PublishedSettings {
+  readonly identity: string;
+  readonly number: number;
+  readonly values: CopySettings;
+}
+
+export const readSettings = fromJson(
+  fields<PublishedSettings>({ identity: text, number: count, values: mapOf(text, text) }),
+);
 
 export const readNote = fromJson(
   fields<Note>({
@@ -65,6 +78,11 @@ export const readReport = fromJson(
     progress: maybe(time),
     data: oneOf("none", "unused", "foreign", "incomplete", "earlier", "current"),
     position: maybe(count),
+    timeline: maybe(count),
+    reached: maybe(mapOf(count)),
+    isRolledBack: flag,
+    settingsNumber: maybe(count),
+    filesDigest: maybe(text),
     isSealed: flag,
     sealedAt: maybe(count),
     latestWriteMs: maybe(time),
@@ -75,6 +93,8 @@ export const readReport = fromJson(
     isClosed: flag,
     followers: maybe(mapOf(count)),
     stuckFollowers: maybe(listOf(name)),
+    lateFollowers: maybe(listOf(name)),
+    isLate: flag,
     confirmers: maybe(fields<Confirmers>(CONFIRMERS)),
     joining: maybe(listOf(name)),
     obstacle: maybe(text),

@@ -17,7 +17,8 @@
 // 3. A copy that is sealed for a ballot never confirms a write of a lower one.
 // 4. A copy that counts is a prefix of the log of its `lineage`. Data is replaced only while the sync set does not count on it.
 // 5. No election ends while a fork is known, or while a later sync set may have been lost. Only a forced promotion gives up a write.
-// 6. Data that may have an acknowledged write which the primary lacks is never rewound, and deleted only by an operator's order.
+// 6. Unless alone.ts allows it, no write is acknowledged without a standby.
+// 7. Data that may have an acknowledged write which the primary lacks is never rewound, and deleted only by an operator's order.
 import type { ReplicaState } from "../../ports/index.js";
 import { latestKnown, learnStep } from "./agreement.js";
 import { isOfFormerEra, mayHaveGoneOn } from "./electable.js";
@@ -49,6 +50,7 @@ import { Failures } from "./failures.js";
 import { givesWay, isFit } from "./fitness.js";
 import { isForked, noteStep } from "./own-data.js";
 import { handOverStep, hasSuccessor, mayResume, noteFollowers, primaryStep } from "./primary.js";
+import { isRolledBack } from "./rollback.js";
 import { Stall, whyStalled, whyUnconfirmed } from "./stall.js";
 import { catchUpStep, isCopyOrdered, replaceStep, standbyStep } from "./standby.js";
 import { type Ballot, isSameBallot, type SyncSet } from "./sync-set.js";
@@ -251,6 +253,11 @@ export class Replica {
       isLeaving: wish === "leaving" || wish === "stopped",
       mayLead: isOffered && (isPrimary || (this.shown.state !== "stopping" && isFit(facts, memory))),
       position,
+      timeline: copy.timeline,
+      filesDigest: copy.filesDigest,
+      reached: facts.reached,
+      ...(isRolledBack(facts) && { isRolledBack: true }),
+      ...(livePrimary(facts)?.report.lateFollowers?.includes(ownName(facts)) && { isLate: true }),
       progress,
       obstacle,
       restartFor,
@@ -266,7 +273,14 @@ export class Replica {
   }
 
   private ofPrimary({ copy, nowMs }: Facts): Partial<Report> & Pick<Report, "state"> {
-    const { followers, stuckFollowers, confirmers = this.memory.confirmed, port, unreplicated } = copy;
+    const {
+      followers,
+      stuckFollowers,
+      lateFollowers,
+      confirmers = this.memory.confirmed,
+      port,
+      unreplicated,
+    } = copy;
     const joining = confirmers?.nodes.filter((name) => this.joined?.includes(name) === false) ?? [];
     const [waits, failure] = [this.unconfirmed.reason(nowMs), this.failures.reason(nowMs)];
     const outage =
@@ -277,6 +291,7 @@ export class Replica {
       why: undefined,
       followers,
       stuckFollowers,
+      lateFollowers,
       confirmers,
       outage,
       ...(joining.length > 0 && { joining }),
@@ -329,7 +344,9 @@ export class Replica {
     const isOpen = facts.copy.server === "running";
     const isLeader = isEstablished(note) && syncSet.leader === self;
     if (isLeader && facts.copy.isPrimary === true)
-      return isOpen ? primaryStep(facts, syncSet, memory) : wait("recovering", facts.copy.reason);
+      return isOpen
+        ? primaryStep(facts, syncSet, memory, this.isServing(facts))
+        : wait("recovering", facts.copy.reason);
     if (!isOpen || wish !== "primary" || facts.nowMs < memory.standsBackUntilMs)
       return standbyStep(facts, memory);
     return isLeader && mayResume(facts, syncSet, memory)

@@ -18,6 +18,7 @@ import {
   sourceOf,
   wait,
 } from "./facts.js";
+import { ROLLED_BACK, isRolledBack } from "./rollback.js";
 import { ballotOf, forkOf, isSameBallot, type SyncSet } from "./sync-set.js";
 
 const NO_PRIMARY = "it gets its data when there is a primary";
@@ -110,6 +111,8 @@ export function standbyStep(facts: Facts, memory: Memory): ReplicaStep {
     );
   }
   if (!isSealed(facts, memory)) return drainStep(facts, memory) ?? wait("recovering");
+  // With the candidate's log it would seem whole again.
+  if (isRolledBack(facts)) return wait("waiting", `it ${ROLLED_BACK}`);
   // Attached before the promotion, it can confirm the first write at once.
   if (isSameBallot(note.follows, note.ballot) && source !== undefined)
     return followStep(source, memory) ?? wait("sealed");

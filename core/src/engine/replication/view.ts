@@ -47,6 +47,8 @@ function copyView(peer: Peer, primary: Report | undefined): ReplicaView {
     why,
     progress,
     position,
+    timeline,
+    settingsNumber,
     obstacle,
     restartFor,
     latestWriteMs,
@@ -65,7 +67,7 @@ function copyView(peer: Peer, primary: Report | undefined): ReplicaView {
     isCurrent: report?.data === "current",
     mayLead,
     ...defined({ why, progress, position, lagBytes, obstacle, restartFor, latestWriteMs }),
-    ...defined({ trouble, lacks, subscribers, unreplicated }),
+    ...defined({ timeline, settingsNumber, trouble, lacks, subscribers, unreplicated }),
   };
 }
 

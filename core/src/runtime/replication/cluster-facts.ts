@@ -1,11 +1,17 @@
-// How the copy of a replicated resource talks to the rest of the cluster: reports travel as attributes that last until a reboot, and the ledger is a
-// value in the cluster record.
+// How the copy of a replicated resource talks to the rest of the cluster: reports travel as attributes that last until a reboot, and the ledger and the
+// shared settings are values in the cluster record.
 import type { ClusterView } from "../../engine/index.js";
 import { isMaintainedOn } from "../../engine/record/maintained.js";
 import type { Facts, Peer, Report } from "../../engine/replication/facts.js";
 import { scoreOf } from "../../engine/replication/fitness.js";
-import { readLedger, readReport } from "../../engine/replication/read.js";
+import {
+  readLedger,
+  readReport,
+  type PublishedSettings,
+  readSettings,
+} from "../../engine/replication/read.js";
 import { isSameBallot, type Ledger } from "../../engine/replication/sync-set.js";
+import { OWN_VALUES } from "../../ports/cluster-record.js";
 import { type Attributes, type ClusterValues, EMPTY_RECORD, type ReplicaNetwork } from "../../ports/index.js";
 import type { ClusterModel } from "../cluster-model.js";
 import { virtualAddressesOf } from "./virtual-addresses.js";
@@ -19,7 +25,7 @@ export interface ClusterFactsInit {
 
 export type OfCluster = Pick<
   Facts,
-  "self" | "peers" | "hasConsensus" | "hasFencing" | "era" | "recorded" | "isMaintained"
+  "self" | "peers" | "hasConsensus" | "hasFencing" | "era" | "recorded" | "isMaintained" | "commitsAlone"
 > & {
   readonly recordedVersion: number;
   /** This node has lost the quorum. */
@@ -42,6 +48,7 @@ export class ClusterFacts {
   readonly scoreName: string;
   private readonly reportName: string;
   private readonly key: string;
+  private readonly settingsKey: string;
   /** The peers whose reports this daemon has had: whether each was fenced since the last one began to arrive. */
   private readonly heard = new Map<string, { isPresent: boolean; isFenced: boolean }>();
   private readonly lastRead = new Map<
@@ -59,6 +66,7 @@ export class ClusterFacts {
     this.scoreName = `replica.${resource}`;
     this.reportName = REPORT_PREFIX + resource;
     this.key = `replication/${resource}`;
+    this.settingsKey = `${OWN_VALUES}settings/${resource}`;
   }
 
   now(): OfCluster {
@@ -79,6 +87,7 @@ export class ClusterFacts {
       era,
       whyNoRecord: by === "consensus" && leader === undefined ? problem : undefined,
       hasFencing: (providers.fenceDevices ?? []).length > 0,
+      commitsAlone: model.placement?.groups.find(({ name }) => name === group)?.promotable?.commitsAlone,
       recorded: this.parsed("", values[this.key]?.value, readLedger),
       recordedVersion: values[this.key]?.version ?? 0,
       isMaintained: isMaintained(self),
@@ -129,6 +138,7 @@ export class ClusterFacts {
         position: 0,
         progress: 0,
         latestWriteMs: 0,
+        reached: 0,
         followers: Object.keys(report.followers ?? {}),
       });
     if (typeof inWords === "string" && inWords === this.last.inWords && nowMs - this.last.atMs < FIGURES_MS)
@@ -139,8 +149,23 @@ export class ClusterFacts {
   }
 
   /** Rejects unless it is done. */
-  async record(ledger: Ledger, version: number, signal: AbortSignal): Promise<void> {
-    const written = await this.init.values.compareAndSet(this.key, version, JSON.stringify(ledger), signal);
+  record(ledger: Ledger, version: number, signal: AbortSignal): Promise<void> {
+    return this.set(this.key, version, ledger, signal);
+  }
+
+  settings(): PublishedSettings | undefined {
+    const { settingsKey: key } = this;
+    return this.parsed(key, this.init.view().record?.values?.[key]?.value, readSettings);
+  }
+
+  /** Replaces those that `settings` has just returned. Rejects unless it is done. */
+  publishSettings(settings: PublishedSettings, signal: AbortSignal): Promise<void> {
+    const { version = 0 } = this.init.view().record?.values?.[this.settingsKey] ?? {};
+    return this.set(this.settingsKey, version, settings, signal);
+  }
+
+  private async set(key: string, version: number, value: object, signal: AbortSignal): Promise<void> {
+    const written = await this.init.values.compareAndSet(key, version, JSON.stringify(value), signal);
     if (written.outcome !== "done") throw new Error(written.reason);
   }
 

@@ -26,6 +26,7 @@ it("takes no confirmation from a replaced machine", async () => {
 
 it("fails over while a standby is in maintenance", async () => {
   const { cluster, time, bravo, charlie } = await open("three nodes");
+  cluster.commitsAlone = true;
   charlie.isMaintained = true;
   await time.run(3000);
   cluster.powerOff(bravo);
@@ -70,6 +71,7 @@ it.each([
 
 it("does not wait until another standby has applied its log", async () => {
   const { cluster, time, bravo, charlie } = await open("three nodes");
+  cluster.commitsAlone = true;
   charlie.server.isHeldUp = true;
   await time.run(3000);
   cluster.powerOff(bravo);
@@ -78,6 +80,7 @@ it("does not wait until another standby has applied its log", async () => {
 
 it("promotes the standby that is ahead if the other cannot fetch from it", async () => {
   const { cluster, time, bravo } = await open("three nodes");
+  cluster.commitsAlone = true;
   cluster.cuts.servers.add("alpha charlie").add("alpha bravo");
   await time.run(500);
   cluster.powerOff(bravo);
@@ -337,4 +340,90 @@ it("calls no failover safe to a standby that lacks something, but takes it as a 
   expect(cluster.view()).toMatchObject({ isFailoverSafe: false, why: "alpha lacks a library" });
   cluster.powerOff(bravo);
   expect(await cluster.serves(15_000)).toBe(true);
+});
+
+it.each([
+  ["three nodes", undefined, false],
+  ["three nodes", true, true],
+  ["two nodes and a witness", undefined, true],
+  ["two nodes and a witness", false, false],
+  ["two nodes alone", false, false],
+] as const)(
+  "on %s with commit-alone %s, goes on without a standby: %s",
+  async (shape, commitsAlone, goesOn) => {
+    const { cluster, time } = await open(shape);
+    cluster.commitsAlone = commitsAlone;
+    cluster.cuts.servers.add("alpha bravo").add("charlie bravo");
+    await time.run(8000);
+    expect([await cluster.serves(10_000), cluster.view()?.outage === undefined]).toEqual([goesOn, goesOn]);
+    cluster.cuts.servers.clear();
+    expect(await cluster.becomesWhole()).toBe(true);
+  },
+);
+
+it("fails over from a primary whose commits wait for the standbys", async () => {
+  const { cluster, time, bravo } = await open("three nodes");
+  cluster.cuts.servers.add("alpha bravo").add("charlie bravo");
+  await time.run(20_000);
+  cluster.powerOff(bravo);
+  expect(await cluster.serves(15_000)).toBe(true);
+});
+
+it("copies the only standby anew while commits wait for it", async () => {
+  const { cluster, time, alpha, charlie } = await open("three nodes");
+  cluster.powerOff(alpha);
+  await time.run(5000);
+  const { copyId } = charlie.server;
+  void charlie.daemon?.replicas.order(SPEC.name, "copy");
+  await time.run(15_000, () => charlie.server.copyId !== copyId);
+  expect([await cluster.serves(15_000), charlie.server.copyId === copyId]).toEqual([true, false]);
+});
+
+it("elects nobody with a standby that was rolled back to a snapshot", async () => {
+  const { cluster, time, alpha, bravo, charlie } = await open("three nodes");
+  const snapshot = [...alpha.server.log];
+  cluster.cuts.servers.add("charlie bravo");
+  await time.run(8000);
+  for (const node of [alpha, bravo]) cluster.powerOff(node);
+  alpha.server.log = snapshot;
+  restart(cluster, alpha);
+  expect(await cluster.serves(20_000)).toBe(false);
+  expect(charlie.daemon?.replicas.views()[0]?.why).toContain("alpha has lost a part of the log");
+  cluster.cuts.servers.clear();
+  restart(cluster, bravo);
+  expect(await cluster.becomesWhole()).toBe(true);
+});
+
+it("takes a setting of the last moment through a switchover, and replaces that of a standby", async () => {
+  const { cluster, time, alpha, bravo, charlie } = await open("three nodes");
+  charlie.server.settings = { jit: "off" };
+  bravo.server.settings = { work_mem: "7MB" };
+  cluster.preferred = alpha;
+  await time.run(10_000);
+  expect(cluster.view()).toMatchObject({
+    primary: "alpha",
+    copies: cluster.nodes.map(() => ({ settingsNumber: 2 })),
+  });
+  expect(cluster.nodes.map(({ server }) => server.settings)).toEqual(
+    cluster.nodes.map(() => ({ work_mem: "7MB" })),
+  );
+  expect(cluster.events.filter((line) => line.includes("settings-replaced"))).toEqual([
+    expect.stringMatching(/charlie .*\["jit"]/),
+  ]);
+});
+
+it("serves with intact data and the latest settings after all state directories were restored", async () => {
+  const { cluster, time, alpha, bravo } = await open("three nodes");
+  const [disks, { settings }] = [cluster.nodes.map(({ disk }) => new Map(disk)), cluster];
+  bravo.server.settings = { work_mem: "7MB" };
+  cluster.preferred = alpha;
+  await time.run(10_000);
+  for (const node of cluster.nodes) cluster.powerOff(node);
+  Object.assign(cluster, { settings, isRestored: true, preferred: bravo });
+  for (const [index, node] of cluster.nodes.entries()) {
+    for (const [name, bytes] of disks[index] ?? []) node.disk.set(name, bytes);
+    restart(cluster, node);
+  }
+  expect(await cluster.becomesWhole()).toBe(true);
+  expect(cluster.nodes.map(({ server }) => server.settings["work_mem"])).toEqual(["7MB", "7MB", "7MB"]);
 });

@@ -2,6 +2,7 @@
 // record carry that out. Makes no decisions.
 import type { Facts, Note, ReplicaStep, Report } from "../../engine/replication/facts.js";
 import { Replica } from "../../engine/replication/replica.js";
+import { ReachedPositions } from "../../engine/replication/rollback.js";
 import { newEvent } from "../../events/index.js";
 import {
   type Clock,
@@ -17,6 +18,7 @@ import {
 } from "../../ports/index.js";
 import type { ClusterFacts, OfCluster } from "./cluster-facts.js";
 import { NoteDisk } from "./saved-note.js";
+import { SharedSettings } from "./shared-settings.js";
 import { eventOfStep } from "./step-events.js";
 
 export interface KeeperInit {
@@ -34,6 +36,7 @@ const INSPECT_MS = 10_000;
 const REUSE_MS = 300;
 const REPEAT_MS = 100;
 const UPKEEP_MS = 5000;
+const SETTINGS_MS = 10_000;
 /** Steps that wait for another machine. They have no time limit, and the copy is observed meanwhile. */
 const LONG_STEPS: readonly ReplicaStep["kind"][] = ["confirm", "rewind", "copy"];
 const STEP_MS = 600_000;
@@ -42,6 +45,7 @@ const SLOW_STEP_MS = 2000;
 
 export class ReplicaKeeper {
   readonly replica = new Replica();
+  readonly settings: SharedSettings;
   /** Both are undefined until the first observation. */
   facts: KnownFacts | undefined;
   report: Report | undefined;
@@ -51,6 +55,7 @@ export class ReplicaKeeper {
   private stops = 0;
   private note: Note | undefined;
   private readonly disk: NoteDisk;
+  private readonly reached = new ReachedPositions();
   private copy: CopyState = { server: "silent" };
   /** Until then, `copy` serves for further steps that do not touch the server. */
   private observationEndsMs = -Infinity;
@@ -72,7 +77,20 @@ export class ReplicaKeeper {
     readonly cluster: ClusterFacts,
     private readonly init: KeeperInit,
   ) {
-    this.disk = new NoteDisk(target.spec.name, init);
+    const { name: resource } = target.spec;
+    this.disk = new NoteDisk(() => this.target, init);
+    this.settings = new SharedSettings({
+      recorded: () => cluster.settings(),
+      publish: (settings) => this.within(SETTINGS_MS, (signal) => cluster.publishSettings(settings, signal)),
+      take: (values) =>
+        this.within(SETTINGS_MS, async (signal) => {
+          await waitFor(Promise.resolve(this.target.agent.takeSettings?.(this.target.spec, values, signal)), {
+            signal,
+          });
+          signal.throwIfAborted();
+        }),
+      replaced: (names) => init.event(newEvent("replica.settings-replaced", { resource, names: [...names] })),
+    });
   }
 
   /** Until the first wish, a server that runs keeps its role. */
@@ -150,7 +168,10 @@ export class ReplicaKeeper {
 
   private async turn(): Promise<void> {
     const { spec } = this.target;
-    this.note ??= await this.disk.read();
+    if (this.note === undefined) {
+      const { note, settings } = await this.disk.read();
+      [this.note, this.settings.had] = [note, this.settings.had ?? settings];
+    }
     if (this.init.clock.nowMs() >= this.observationEndsMs) {
       await this.inspect();
       this.observationEndsMs = this.init.clock.nowMs() + REUSE_MS;
@@ -161,6 +182,10 @@ export class ReplicaKeeper {
     const reason = this.replica.observe(facts);
     if (isFirst && this.wish === "primary") this.replica.adopt(facts);
     if (reason !== undefined) this.init.event(newEvent("replica.ended", { resource: spec.name, reason }));
+    // The facts are old after that.
+    if (await this.settings.keep(facts, this.replica.isServing(facts)))
+      return void (this.observationEndsMs = -Infinity);
+    this.disk.keepBesideData({ note: facts.note, settings: this.settings.had });
     const step = this.decide(facts, true);
     if (this.closing.signal.aborted) return;
     if (step.kind !== "save" && step.kind !== "record") this.observationEndsMs = -Infinity;
@@ -180,6 +205,7 @@ export class ReplicaKeeper {
       ...ofCluster,
       isStopOrdered: this.stops > 0,
       note,
+      reached: this.reached.note({ ...ofCluster, note }, this.report),
       cannotSave: this.disk.isFailing(),
       copy: this.copy,
       wish,
@@ -195,7 +221,7 @@ export class ReplicaKeeper {
     const states = ({ peers }: Facts): string => peers.map(({ report }) => report?.state).join();
     if ((mayBegin && step.kind !== "wait") || states(facts) !== states(this.facts ?? facts))
       this.happenedAtMs = facts.nowMs;
-    [this.facts, this.report] = [facts, this.replica.report(facts)];
+    [this.facts, this.report] = [facts, this.settings.addedTo(this.replica.report(facts), facts)];
     this.cluster.publish(this.report, facts.nowMs);
     for (const listener of this.listeners) listener(mayBegin && step.kind === "wait");
     return step;

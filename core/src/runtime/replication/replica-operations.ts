@@ -1,12 +1,14 @@
 // The operations that placement orders for a replicated resource. Each only sets the wish of its keeper, and waits. The copy counts as running from its
 // start to its stop, whatever its server does meanwhile: the keeper repairs it, and its promotion score tells placement whether it can be the primary.
 import { confirmerOn } from "../../engine/replication/copy-names.js";
-import { type Facts, heardPeers, livePrimary } from "../../engine/replication/facts.js";
-import { type AgentOrder, type OperationResult, type ResourceAgent } from "../../ports/index.js";
+import { type Facts, heardPeers, livePrimary, type Report } from "../../engine/replication/facts.js";
+import type { AgentOrder, OperationResult, ResourceAgent } from "../../ports/index.js";
 import type { ReplicaKeeper } from "./replica-keeper.js";
 
 /** @limit Databases: Wait of a start for its server, and of a stop for the other copies to go on without this one. The operation goes on. */
 const SETTLE_MS = 10_000;
+/** @limit Databases: Wait of a switchover until the standbys have the primary's settings. It goes on, and the status names a standby that lacks them. */
+const SETTINGS_MS = 30_000;
 /** A standby may have much to apply, and a primary much to write. */
 const ROLE_CHANGE_MS = 3_600_000;
 
@@ -41,6 +43,7 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
     },
     demote: async (_, signal) => {
       const keeper = use();
+      await awaitSettings(keeper, signal);
       keeper.want("standby");
       return resultOf(
         keeper,
@@ -59,6 +62,7 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
     ) => {
       const keeper = use();
       if (!urgent && keeper.facts?.wish !== "stopped") {
+        await awaitSettings(keeper, signal);
         keeper.want("leaving");
         await keeper.until((facts) => facts.isUrgent || isDispensable(facts, restarts), signal, SETTLE_MS);
       }
@@ -70,6 +74,18 @@ export function operationsOf(use: () => ReplicaKeeper): Partial<ResourceAgent> {
       );
     },
   };
+}
+
+/** A primary that works goes on serving meanwhile. */
+async function awaitSettings(keeper: ReplicaKeeper, signal: AbortSignal): Promise<void> {
+  if (keeper.report?.state !== "primary" || keeper.target.agent.takeSettings === undefined) return;
+  const isOver = (facts: Facts, report: Report): boolean => {
+    const { isUrgent, isMaintained, copy } = facts;
+    const works =
+      report.state === "primary" && copy.server === "running" && (report.outage ?? copy.stall) === undefined;
+    return isUrgent || isMaintained || !works || keeper.settings.areShared(facts, report);
+  };
+  await keeper.until(isOver, signal, SETTINGS_MS);
 }
 
 function resultOf({ facts, report, cluster }: ReplicaKeeper, isDone: boolean): OperationResult {

@@ -1,12 +1,25 @@
-// The note of a copy in the store of its node.
+// The note of a copy in the store of its node. The agent keeps a second one beside the data, which counts when the store is restored from a backup.
 import { checksum } from "../../engine/record/record-keeper.js";
 import type { Note } from "../../engine/replication/facts.js";
-import { readNote } from "../../engine/replication/read.js";
+import { type PublishedSettings, readNote, readSettings } from "../../engine/replication/read.js";
 import { compareSyncSets, NO_BALLOT } from "../../engine/replication/sync-set.js";
-import type { Clock, Store } from "../../ports/index.js";
+import {
+  type Clock,
+  type ReplicatingAgent,
+  type ResourceSpec,
+  type Store,
+  waitFor,
+} from "../../ports/index.js";
 
 /** The pause between two trial writes, and the time after which one hangs. */
 const TRIAL_MS = 10_000;
+const READ_MS = 5000;
+
+interface Kept {
+  readonly note: Note;
+  /** See `SharedSettings.had`. */
+  readonly settings: PublishedSettings | undefined;
+}
 
 /** A note is seldom saved, so trial writes show beforehand whether it could be. */
 export class NoteDisk {
@@ -14,16 +27,43 @@ export class NoteDisk {
   remembered: Note | undefined;
   private hasFailed = false;
   private trial = { atMs: -Infinity, hasEnded: true };
+  private beside: { readonly kept: Kept | undefined; readonly isWriting: boolean } | undefined;
 
   constructor(
-    private readonly resource: string,
+    private readonly target: () => { readonly spec: ResourceSpec; readonly agent: ReplicatingAgent },
     private readonly init: { readonly store: Store; readonly clock: Clock },
   ) {}
 
-  async read(): Promise<Note> {
-    const saved = await savedNote(this.init.store, this.resource);
+  private get resource(): string {
+    return this.target().spec.name;
+  }
+
+  async read(): Promise<Kept> {
+    const [{ store, clock }, { agent, spec }] = [this.init, this.target()];
+    const stored = await savedNote(store, this.resource);
+    const reading = agent.readNote?.(spec).catch(() => undefined);
+    const [note, settings] =
+      (reading && (await waitFor(reading, { clock, limitMs: READ_MS })))?.split("\n") ?? [];
+    const saved = (store.isOutdated?.(nameOf(this.resource)) === true ? readNote(note) : undefined) ?? stored;
+    if (saved !== stored) await this.save(saved).catch(() => undefined);
     const { remembered = saved } = this;
-    return compareSyncSets(remembered.syncSet, saved.syncSet) > 0 ? remembered : saved;
+    return {
+      note: compareSyncSets(remembered.syncSet, saved.syncSet) > 0 ? remembered : saved,
+      settings: readSettings(settings),
+    };
+  }
+
+  /** Nothing waits for it, because the disk of the data may hang. The next call repeats a write that has failed. */
+  keepBesideData(kept: Kept): void {
+    const [{ agent, spec }, { kept: before, isWriting = false } = {}] = [this.target(), this.beside];
+    if (isWriting || (before?.note === kept.note && before.settings === kept.settings)) return;
+    this.beside = { kept, isWriting: true };
+    void agent
+      .keepNote?.(spec, `${JSON.stringify(kept.note)}\n${JSON.stringify(kept.settings ?? null)}`)
+      .then(
+        () => (this.beside = { kept, isWriting: false }),
+        () => (this.beside = undefined),
+      );
   }
 
   save(note: Note): Promise<void> {

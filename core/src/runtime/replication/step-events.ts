@@ -20,6 +20,7 @@ export function eventOfStep(
     }
     case "confirm": {
       const { nodes, count } = step.confirmers;
+      if (nodes.length === 0 && count > 0) return undefined;
       if (count > 0) return newEvent("replica.synchronous", { resource, nodes: nodesOf(nodes), count });
       const isNew = !isSameConfirmers(before.copy.confirmers, step.confirmers);
       return isNew ? newEvent("replica.alone", { resource }) : undefined;

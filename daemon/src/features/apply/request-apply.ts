@@ -53,11 +53,14 @@ export async function requestApply(
   const { clock } = machine;
   const shown = new Set<string>();
   const limitMs = options.timeout * 1000 + RESTART_MS;
+  let answeredAtMs = clock.nowMs();
   for (let endMs = clock.nowMs() + limitMs; clock.nowMs() < endMs; await pause(clock, PAUSE_MS)) {
-    const asked = await askOwn(machine, options.runDir, { ask: "progress", ticket }, Progress, true).catch(
-      () => null,
+    // The daemon may be replaced twice: for the change, and on the way back.
+    const asked = await askOwn(machine, options.runDir, { ask: "progress", ticket }, Progress, false).catch(
+      () => undefined,
     );
-    if (asked === null) break;
+    if (asked !== undefined) answeredAtMs = clock.nowMs();
+    if (clock.nowMs() - answeredAtMs > SUCCESSOR_MS) break;
     const { lines = [], answer: result } = asked?.ok === true ? asked.value : {};
     for (const line of lines.filter((one) => !shown.has(one))) {
       shown.add(line);

@@ -1,7 +1,7 @@
 // Whether an order for a copy is possible, and what it costs. The node of the copy checks once more. Pure.
 import { advised } from "@systole/core/command-lines";
 import { momentText } from "../../kit/terminal.js";
-import { bytesText, copyText, replicationOf } from "../../node/status/replication.js";
+import { bytesText, copyText, replicationOf, positionText } from "../../node/status/replication.js";
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 
@@ -71,6 +71,9 @@ export function lossesOf(target: Target): readonly string[] {
   return [
     `Promoting ${group} on ${node} may lose ${mayLoseOf(target)}.`,
     ...(latestWriteMs === undefined ? [] : [`Its last commit is of ${momentText(latestWriteMs)}.`]),
+    ...copies.flatMap((one) =>
+      positionText(one) === undefined ? [] : `${one.node} is at ${positionText(one)}.`,
+    ),
     ...blocked.map(
       (one) =>
         `The data on ${one} cannot be compared with the others, and may have writes that no other copy has.`,

@@ -1,15 +1,19 @@
 // The words for the copies of a replicated resource in `systole status` and `systole monitor`.
-import { bytesText, percentText } from "../../node/status/replication.js";
+import { bytesText, percentText, positionText } from "../../node/status/replication.js";
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
 import { switchoverCosts } from "../../node/status/switchover-costs.js";
 
-/** `synchronous, lag 0 B` */
-export function detailsOf({ state, isSynchronous, lagBytes, progress }: Copy): string {
+/** `synchronous, lag 0 B, timeline 3, WAL 0/5000148` */
+export function detailsOf(copy: Copy): string {
+  const { state, isSynchronous, lagBytes, progress } = copy;
   return [
     ...(state === "following" ? [isSynchronous ? "synchronous" : "asynchronous"] : []),
     ...(lagBytes === undefined ? [] : [`lag ${bytesText(lagBytes)}`]),
     ...(progress === undefined ? [] : [`${percentText(progress)} done`]),
-  ].join(", ");
+    positionText(copy) ?? [],
+  ]
+    .flat()
+    .join(", ");
 }
 
 export function failoverText(replication: Replication): string {

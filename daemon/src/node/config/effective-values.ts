@@ -244,10 +244,18 @@ function ruleText({ never, score, if: condition }: NonNullable<GroupYaml["rules"
 }
 
 function promotionText(promotable: NonNullable<GroupYaml["promotable"]>): string {
-  const { promoted = 1, "per-node": perNode, prefer, never, rules = [] } = promotable;
+  const {
+    promoted = 1,
+    "per-node": perNode,
+    "commit-alone": commitsAlone,
+    prefer,
+    never,
+    rules = [],
+  } = promotable;
   return [
     `${promoted} promoted`,
     ...(perNode === undefined ? [] : [`at most ${perNode} on a node`]),
+    ...(commitsAlone === undefined ? [] : [commitsAlone ? "commits alone" : "commits need a standby"]),
     ...(prefer === undefined ? [] : [`prefer ${preferText(prefer)}`]),
     ...(never === undefined ? [] : [`never on ${never.join(", ")}`]),
     ...rules.map(ruleText),

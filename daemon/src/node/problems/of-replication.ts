@@ -15,7 +15,8 @@ export const REPLICATION_PROBLEMS = {
   "no-commits": {
     text: "the primary of {group} on {primary} acknowledges no write: {why}",
     matters: "clients wait for their commits",
-    advice: "remove that cause; if it lies on {primary}, `systole move {group}` switches over at once",
+    advice:
+      "remove that cause; if it lies on {primary}, `systole move {group}` switches over at once; to go on without a standby, apply `commit-alone: true` under `promotable`",
     meaning: "If the primary's server or disk hangs for 30 s, a standby takes over by itself.",
     level: "outage",
     ofCluster: true,
@@ -75,7 +76,7 @@ export const REPLICATION_PROBLEMS = {
     matters:
       "as the primary it would not serve as the present one does, so it is promoted only as a last resort",
     advice:
-      "make {node} and the primary equal in that; a former primary may have the newer setting, and a missing slot comes by itself while its subscriber runs",
+      "make {node} and the primary equal in that; a missing slot comes by itself while its subscriber runs",
     meaning:
       "A standby [compares itself](guides/postgresql.md#settings-and-extensions) with its primary all the time.",
     ofCluster: true,

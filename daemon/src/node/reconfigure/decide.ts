@@ -54,8 +54,8 @@ export function decide(state: SharedState, facts: Facts): SharedState {
   };
   const why = candidate && whyDropped(candidate, restarting, facts);
   if (candidate !== undefined && why !== undefined) {
-    const { id, source } = goalOf(candidate);
-    return { ...state, candidate: undefined, dropped: { id, source, why } };
+    const { id, source, files } = goalOf(candidate);
+    return { ...state, candidate: undefined, dropped: { id, source, files, why } };
   }
   const isTurnOver =
     restarting === undefined ||

@@ -37,14 +37,14 @@ export function mixingOf(before: Side, after: Side): Mixing {
   const gone = was.filter((one) => !staying.includes(one));
   const isCutOff = was.length > 0 && staying.length === 0 && after.model.nodes.length > 1;
   // The same transport with another user, say, may well lead to the same peers.
-  const mayStay = gone.some(({ kind, link }) => kind === "transport" && is.some((one) => one.link === link));
+  const mayStay = gone.some(({ kind, link }) => kind !== "udp" && is.some((one) => one.link === link));
   const timingsBetween = timingsThatGoWith(before.model.timings, after.model.timings);
   const deadMs = Math.min(before.model.timings.deadMs, after.model.timings.deadMs);
   const isRemoved = (link: string): boolean => !staying.some((one) => one.link === link);
   const decides = ({ settings }: Side): unknown => [quorumIn(settings), settings["fencing"]];
   return {
     refusal: whyNotNodeByNode(before, after) ?? (isCutOff && !mayStay ? NONE_STAYS : undefined),
-    risk: isCutOff ? NONE_STAYS : deadMs < LEAST_DEAD_MS ? TOO_SHORT : undefined,
+    risk: isCutOff ? MAY_STAY : deadMs < LEAST_DEAD_MS ? TOO_SHORT : undefined,
     needsAll: gone.length > 0 || timingsBetween !== undefined || !isSameData(decides(before), decides(after)),
     goneLinks: isCutOff && mayStay ? [] : gone.map(({ link }) => link).filter(isRemoved),
     newInterfaces: is.flatMap(({ kind, link }) =>
@@ -56,6 +56,7 @@ export function mixingOf(before: Side, after: Side): Mixing {
 
 const NONE_STAYS =
   "none of the present media stays, so the nodes would not hear each other meanwhile; add the new one with one `systole apply`, and remove the old one with the next";
+const MAY_STAY = `${NONE_STAYS}; or add --force if both lead to the same peers, as two users of one broker do`;
 const TOO_SHORT = `with a deadtime below ${LEAST_DEAD_MS / 1000} s a new daemon may be too late to adopt the groups; raise it, or add --force if they may restart`;
 
 function whyNotNodeByNode(before: Side, after: Side): string | undefined {

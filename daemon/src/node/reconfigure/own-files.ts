@@ -119,12 +119,14 @@ export class OwnFiles {
     const [notes, found] = [await this.read(), await this.fingerprints(sharedFiles)];
     const followed = `${current.id} ${dropped?.id}`;
     const isNew = followed !== notes.followed;
+    const ended = [current, dropped ?? []].flat().filter(({ id }) => !notes.followed.includes(id));
     const isEdited = (name: string, wanted: string): boolean => {
       const its = found[name];
       if (its === wanted || notes.bases[name]?.includes(its ?? "") === true) return false;
       // What an operator has applied is no edit any more, also if the change was dropped.
-      if (name === YAML) return !(isNew && [current.source, dropped?.source].includes(its ?? ""));
-      return its !== undefined && !(isNew && (current.overwrites === true || secrets?.has(its) === true));
+      if (name === YAML) return !ended.some(({ source }) => source === (its ?? ""));
+      const isOverwritten = ended.includes(current) && current.overwrites === true;
+      return its !== undefined && !isOverwritten && !ended.some(({ files }) => files[name] === its);
     };
     const all = Object.entries({ ...sharedFiles, [YAML]: fingerprintOf(text) });
     const { edited = [], others = [] } = Object.groupBy(all, (one) =>

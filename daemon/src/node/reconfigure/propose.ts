@@ -59,6 +59,8 @@ export interface ProposeHow extends ApplyHow {
   readonly stop?: StopDeleted | undefined;
 }
 
+const IF_IT_MENDS = "if the nodes need this change to hear each other, run `systole apply --local` on each";
+
 const unchanged = (why: string): Answer => ({
   ok: false,
   reason: `nothing was changed: ${why}`,
@@ -280,10 +282,9 @@ export class Proposer {
       ];
       const named = (kind: keyof Checked): string[] =>
         answers.flatMap((one) => (one.ok ? one.value[kind].map((text) => `${one.node}: ${text}`) : []));
-      found.problems.push(
-        ...answers.flatMap((one) => (one.ok ? [] : whyUnanswered(one))),
-        ...named("problems"),
-      );
+      const silent = answers.flatMap((one) => (one.ok ? [] : whyUnanswered(one)));
+      const mayMend = silent.length > 0 && change.mixing !== undefined;
+      found.problems.push(...silent, ...(mayMend ? [IF_IT_MENDS] : []), ...named("problems"));
       found.remarks = named("remarks");
       if (found.problems.length > 0) break;
     }

@@ -59,7 +59,7 @@ export const SharedState = v.object({
   /** The one node that may replace its daemon. */
   restarting: v.optional(v.string()),
   /** The last candidate that was dropped. `id`: that of the last step of its change. */
-  dropped: v.optional(v.object({ id: v.string(), source: v.optional(v.string()), why: v.string() })),
+  dropped: v.optional(v.object({ ...v.pick(Revision, ["id", "source", "files"]).entries, why: v.string() })),
 });
 export type SharedState = v.InferOutput<typeof SharedState>;
 

@@ -25,6 +25,8 @@ const Copy = v.object({
   why: optional(v.string(), "a sentence; absent: the state says all"),
   progress: optional(v.number(), "of a copy, rewind or recovery, 0 to 1"),
   position: optional(Count, "up to where it has written or applied the log"),
+  timeline: optional(Count, "the branch of the log on which it is"),
+  settingsNumber: optional(Count, "the number of the primary's settings that it has"),
   lagBytes: optional(Count, "of a standby that streams: the log that it has not applied yet"),
   latestWriteMs: optional(
     v.number(),
@@ -45,7 +47,7 @@ const Copy = v.object({
   ),
   subscribers: optional(
     v.array(v.string()) as v.GenericSchema<readonly string[]>,
-    "the logical slots that it could serve as the primary",
+    "the replication slots of others that it could serve as the primary",
   ),
   unreplicated: optional(v.string(), "of the primary: the data that no standby gets"),
   notFollowingMs: optional(

@@ -114,6 +114,13 @@ export function bytesText(bytes: number): string {
   return `${Math.round(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
+/** `timeline 3, WAL 0/5000148`, as PostgreSQL writes it. Undefined: the server does not run, or has no timelines. */
+export function positionText({ timeline, position }: Copy): string | undefined {
+  if (timeline === undefined || position === undefined) return undefined;
+  const parts = [Math.floor(position / 2 ** 32), position % 2 ** 32].map((part) => part.toString(16));
+  return `timeline ${timeline}, WAL ${parts.join("/").toUpperCase()}`;
+}
+
 /** Why a standby without `mayLead` cannot be promoted. */
 export function whyUnfit(group: string, copy: Copy): string {
   const { state, obstacle, lagBytes = 0 } = copy;

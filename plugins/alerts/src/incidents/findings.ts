@@ -109,13 +109,19 @@ export class Findings {
 }
 
 /** How long a problem may last before it is a fault. */
-function patienceMsFor({ name, about: [first = ""] }: StatusProblem, { nodes, record }: NodeStatus): number {
+function patienceMsFor(
+  { name, about: [first = ""] }: StatusProblem,
+  { nodes, record, stable }: NodeStatus,
+): number {
   if (name === "configuration-not-applied") return EDIT_MS;
   const wasNeverHeard = nodes.some((node) => node.name === first && node.generation === 0);
   if (name === "node-stopped" || (name === "node-silent" && wasNeverHeard))
     return record?.modes[first] === undefined ? REBOOT_MS : Number.POSITIVE_INFINITY;
-  // A peer that reboots takes the carrier of a direct cable with it.
+  // A peer that reboots takes the carrier of a direct cable with it, and a standby of a database.
   const isRebooting = nodes.some(({ state, reason }) => state === "dead" && reason === "stopped");
+  if (name === "failover-unsafe" && Object.keys(record?.modes ?? {}).length > 0)
+    return Number.POSITIVE_INFINITY;
+  if (name === "failover-unsafe" && (isRebooting || !stable)) return REBOOT_MS;
   return isRebooting && (name === "cut-off" || name === "carrier-lost") ? REBOOT_MS : LASTING_MS;
 }
 

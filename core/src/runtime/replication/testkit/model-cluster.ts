@@ -17,6 +17,7 @@ export const SPEC: ResourceSpec = { name: "db", args: [], parameters: {} };
 export const REPEAT_MS = 500;
 const TICK_MS = 50;
 const KEY = "replication/db";
+const SETTINGS_KEY = "systole/settings/db";
 
 export interface Daemon {
   readonly replicas: Replicas;
@@ -46,6 +47,11 @@ export class ModelCluster {
   /** The servers of deleted nodes, which may run on. */
   readonly leftovers: ModelServer[] = [];
   resources = [SPEC];
+  commitsAlone: boolean | undefined;
+  /** All nodes learn it at once. */
+  settings: VersionedValue = { value: undefined, version: 0 };
+  /** The state directories come from a backup. */
+  isRestored = false;
   /** `from to`: messages of daemons, or connections of servers, do not get through. */
   readonly cuts = { daemons: new Set<string>(), servers: new Set<string>() };
   /** The longest time that anything takes now and then, and the share of steps that fail. */
@@ -143,6 +149,7 @@ export class ModelCluster {
       self,
       nodes: this.nodes.map(({ name }) => name),
       groups: [],
+      placement: { groups: [{ name: "", promotable: { commitsAlone: this.commitsAlone } }] },
       resources: this.resources,
       providers: { fenceDevices: this.hasFencing ? ["power"] : [] },
     });
@@ -159,6 +166,7 @@ export class ModelCluster {
         write: (name, bytes) =>
           ifAlive(() => (node.isDiskFull ? refuse("the disk is full") : disk.set(name, bytes))),
         remove: async () => undefined,
+        isOutdated: () => this.isRestored,
       },
       attributes: {
         view: () => ({ reboot: daemon.attributes, forever: {}, cluster: {} }),
@@ -169,7 +177,13 @@ export class ModelCluster {
         },
       },
       values: {
-        compareAndSet: (...[, version, value, signal]) => this.compareAndSet(node, version, value, signal),
+        compareAndSet: async (key, version, value, signal) => {
+          if (key === KEY) return this.compareAndSet(node, version, value, signal);
+          await time.sleep(this.delayMs());
+          if (version !== this.settings.version) return { outcome: "not-done", reason: "it has changed" };
+          this.settings = { value, version: version + 1 };
+          return { outcome: "done", reason: "" };
+        },
       } as ClusterValues,
       model: () => model() as ClusterModel,
       view: () => this.viewOf(node, daemon),
@@ -213,7 +227,7 @@ export class ModelCluster {
       modes: Object.fromEntries(
         this.nodes.map(({ name, isMaintained }) => [name, isMaintained && "maintenance"]),
       ),
-      values: recorded.value === undefined ? {} : { [KEY]: recorded },
+      values: { [KEY]: recorded, [SETTINGS_KEY]: this.settings },
     };
     const view = {
       node: self,

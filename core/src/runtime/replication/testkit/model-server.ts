@@ -8,6 +8,7 @@ import type {
   ReplicatingAgent,
   ResourceSpec,
 } from "../../../ports/index.js";
+import type { CopySettings } from "../../../ports/replication.js";
 
 export interface Surroundings {
   /** Takes a random time, and now and then fails. */
@@ -26,6 +27,8 @@ export class ModelServer {
   copyId: string;
   log: number[] = [];
   isPrimary = true;
+  settings: CopySettings = {};
+  noteBeside: string | undefined;
   confirmers: Confirmers = { nodes: [], count: 0 };
   /** In memory. */
   state: "stopped" | "starting" | "running" = "stopped";
@@ -139,7 +142,10 @@ export class ModelServer {
         await onServer(signal, () => this.shutDown());
         await step(signal, () => void (this.state = "running"));
       },
-      inspect: async () => this.inspect(),
+      inspect: async () => ({ ...this.inspect(), settings: this.settings }),
+      takeSettings: (_, settings, signal) => step(signal, () => void (this.settings = settings)),
+      keepNote: async (_, text) => void (this.noteBeside = text),
+      readNote: async () => this.noteBeside,
       found: (_, signal) => step(signal, () => undefined),
       follow: (_, source, signal) =>
         onServer(signal, () => (this.isDormant && !source ? undefined : this.startAsStandby(source))),
@@ -151,7 +157,7 @@ export class ModelServer {
         await onServer(signal, () => void (this.confirmers = confirmers));
         for (
           const { length } = this.log;
-          this.isHung || !this.isConfirmed(length);
+          this.isHung || (confirmers.nodes.length > 0 && !this.isConfirmed(length));
           await around.sleep(signal)
         )
           if (this.state === "stopped") refuse("the server has ended");

@@ -105,6 +105,10 @@ const Promotable = mapping({
     "Number of copies that are promoted, e.g. `1`, which is the default.",
   ),
   "per-node": optional(Count, "Promoted copies on one node, e.g. `1`, which is the default."),
+  "commit-alone": optional(
+    v.boolean(),
+    "Whether the primary of a database acknowledges commits while no standby follows, e.g. `true`. They are then on one disk. Default: `true` with two nodes, and `false` with more.",
+  ),
   prefer: optional(
     Prefer,
     "Nodes that should have a promoted copy, e.g. `{ alpha: 100 }`. It does not change where copies run.",

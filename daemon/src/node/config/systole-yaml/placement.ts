@@ -147,7 +147,11 @@ function groupOf(
     failback: failbackOf(group?.failback ?? settings.defaults?.failback),
     clone: clone && definedFields({ max: clone.max, perNode: clone["per-node"] }),
     promotable: promotable && {
-      ...definedFields({ promoted: promotable.promoted ?? 1, perNode: promotable["per-node"] }),
+      ...definedFields({
+        promoted: promotable.promoted ?? 1,
+        perNode: promotable["per-node"],
+        commitsAlone: promotable["commit-alone"],
+      }),
       ...preferencesOf(promotable),
     },
   });
