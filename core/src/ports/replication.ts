@@ -85,8 +85,6 @@ export interface CopyState {
   readonly followers?: Readonly<Record<string, number>>;
   /** Those of `followers` that lack some of the log, and have confirmed nothing for seconds. */
   readonly stuckFollowers?: readonly string[];
-  /** Those of `followers` that have not applied what was written many seconds ago. */
-  readonly lateFollowers?: readonly string[];
   /** Of a primary: a write has waited for its standbys since it was last inspected. */
   readonly awaitsConfirmation?: boolean;
   /** Of a primary: the confirmers in force. */

@@ -6,13 +6,11 @@ import { Chore } from "./chore.js";
 import {
   type Configuration,
   differences,
-  otherFiles,
   readConfiguration,
   digestOf,
   filesDigestOf,
   itemsOf,
-  partsOf,
-  takeFiles,
+  takeItems,
 } from "./configuration.js";
 import type { Settings } from "./contract.js";
 import type { Installation } from "./installation.js";
@@ -20,7 +18,7 @@ import { lacksOf } from "./machine.js";
 import { askPrimary, PROFILE_FILE, routeTo } from "./primary-facts.js";
 import { ICU, type Profile } from "./profile.js";
 import type { Server } from "./server.js";
-import { localSettings, sharedSettings, writeShared } from "./shared-settings.js";
+import { localSettings } from "./shared-settings.js";
 import { dropSuperseded, slotOf } from "./slots.js";
 import { listed } from "./survey.js";
 
@@ -87,41 +85,36 @@ export class Comparison {
       profile.failoverSlots.length > 0 && ["", source.self].includes(profile.holders[slot] ?? "none");
     const hasNewRole = await server.useSlot(synchronizes ? slot : "");
     if (synchronizes) await dropSuperseded(ask, profile.failoverSlots);
-    const replaced = await takeFilesOf(here, profile, signal);
-    await this.keepOwnEdits(replaced);
+    const files = await this.takeFiles(profile, signal).catch(errorText);
     // A primary of 1.2 publishes its settings only here.
-    const isAltered =
-      "base" in profile && (await takeSettings(here, partsOf(profile.items).settings, signal));
-    if (hasNewRole || isAltered || Object.keys(replaced).length > 0) await server.reload(signal);
+    const settings =
+      "base" in profile && profile.startFiles && (await takeItems(here, "settings", profile.items, signal));
+    if (hasNewRole || settings || files === true) await server.reload(signal);
     const own = await readConfiguration(here, ask, profile.items);
     [this.had, this.filesDigest] = [
       own.items,
       filesDigestOf(await itemsOf(here, Object.keys(profile.items))),
     ];
-    const other = [
-      ...differences(own, profile, observer.pendingSettings, await localSettings(here)),
-      // Nobody should copy files with which the primary would not start.
-      ...(profile.startFiles === undefined ? [] : otherFiles(own.items, profile.items)),
-    ];
     this.found = [
-      ...new Set([
-        ...(await this.ofMachine(own, profile, signal)),
-        ...(other.length > 0 ? await missingStartFiles(here, profile) : []),
-        ...other,
-      ]),
+      ...(await this.ofMachine(own, profile, signal)),
+      ...(typeof files === "string" ? [`the primary's files: ${files}`] : []),
+      ...differences(own, profile, observer.pendingSettings, await localSettings(here)),
     ];
     // It comes last because the server may refuse the connection.
     if (synchronizes && this.missingSlots().length > 0) await this.hurrySlots(signal);
   }
 
-  private async keepOwnEdits(replaced: Settings): Promise<void> {
+  /** Resolves to whether the server must reload. Nobody should copy files with which the primary would not start. */
+  private async takeFiles({ items, startFiles }: Profile, signal: AbortSignal): Promise<boolean> {
     const { account, paths, host } = this.server.here;
-    for (const [key, text] of Object.entries(replaced)) {
+    const replaced = startFiles && (await takeItems(this.server.here, "files", items, signal));
+    for (const [key, text] of Object.entries(replaced ?? {})) {
       const kept = join(paths.work, `${basename(key)}.former`);
       await account.write(kept, text);
       if (text !== (this.had[key] ?? text))
         eventReporter(EVENTS, host.log)("postgresql.file-replaced", { path: join(paths.data, key), kept });
     }
+    return replaced !== undefined;
   }
 
   private async ofMachine(
@@ -171,36 +164,4 @@ export async function profileOf(
   const query = `select convert_from(pg_read_binary_file('${PROFILE_FILE}'), 'SQL_ASCII')`;
   const text = await askPrimary(here, await routeTo(here, source, signal), query, signal);
   return { profile: JSON.parse(text) as Profile, digest: digestOf(text) };
-}
-
-/** As `takeFiles`, but none with which the server is known not to start. */
-export async function takeFilesOf(
-  here: Installation,
-  profile: Profile,
-  signal: AbortSignal,
-): Promise<Settings> {
-  const mayStart = profile.startFiles !== undefined && (await missingStartFiles(here, profile)).length === 0;
-  return mayStart ? takeFiles(here, profile.items, signal) : {};
-}
-
-/** See `ReplicatingAgent.takeSettings`. Resolves to whether the server must reload. */
-export async function takeSettings(
-  here: Installation,
-  settings: Settings,
-  signal: AbortSignal,
-): Promise<boolean> {
-  const former = await sharedSettings(here);
-  if (!(await writeShared(here, settings))) return false;
-  const refusal = await checkSettings(here, signal).then(({ refusals }) => refusals[0], errorText);
-  if (refusal === undefined) return true;
-  await writeShared(here, former);
-  throw new Error(refusal);
-}
-
-async function missingStartFiles(
-  { account }: Installation,
-  { startFiles = [] }: Profile,
-): Promise<readonly string[]> {
-  const found = await Promise.all(startFiles.map((path) => account.exists(path)));
-  return startFiles.filter((_, index) => !found[index]);
 }

@@ -3,7 +3,7 @@ import { tmpdir, userInfo } from "node:os";
 import { NodeProcesses } from "@systole/core/node";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { alteredSettings, standbyRole, writeRole } from "./auto-conf.js";
-import { otherFiles, takeFiles } from "./configuration.js";
+import { takeItems } from "./configuration.js";
 import { type Host, Installation, type Paths } from "./installation.js";
 import {
   keepLocalSettings,
@@ -27,14 +27,11 @@ function newCopy() {
 it("takes the primary's files whole, but none that PostgreSQL cannot read here", async () => {
   const { data, here } = newCopy();
   writeFileSync(`${data}/more.conf`, "a = 1");
-  expect(await takeFiles(here, { "./more.conf": "a = 2", "./../x.conf": "b = 1" }, signal)).toEqual({
-    "./more.conf": "a = 1",
-  });
-  expect(await takeFiles(here, { "./more.conf": "typo" }, signal)).toEqual({});
+  const take = (text: string) =>
+    takeItems(here, "files", { "./more.conf": text, "./../x.conf": "b = 1" }, signal);
+  expect([await take("a = 2"), await take("a = 2")]).toEqual([{ "./more.conf": "a = 1" }, undefined]);
+  await expect(take("typo")).rejects.toThrow();
   expect(readFileSync(`${data}/more.conf`, "utf8")).toBe("a = 2");
-  expect(otherFiles({ "./more.conf": "a = 2" }, { "./more.conf": "typo" })).toEqual([
-    "the primary's version of the file more.conf",
-  ]);
 });
 
 it("replaces the shared settings, keeps the role, and lets no shared value override one of local.conf", async () => {

@@ -2,14 +2,16 @@
 // takes the files there from the primary's profile. Nothing is merged.
 import { createHash } from "node:crypto";
 import { dirname, join, relative } from "node:path";
+import { errorText } from "@systole/sdk";
 import { autoFile } from "./auto-conf.js";
+import { checkSettings } from "./checks.js";
 import { isUnder, type Settings } from "./contract.js";
 import { environmentFile } from "./environment.js";
 import type { Installation, Paths } from "./installation.js";
 import { isLimit } from "./limits.js";
 import type { Ask } from "./session.js";
-import { configured, serverFile } from "./settings.js";
-import { localFile, sharedSettings } from "./shared-settings.js";
+import { serverFile } from "./settings.js";
+import { localFile, sharedSettings, writeShared } from "./shared-settings.js";
 import { listed } from "./survey.js";
 
 /** These views read the files anew. */
@@ -60,7 +62,7 @@ export async function itemsOf(here: Installation, keys: readonly string[]): Prom
 
 export function partsOf(items: Settings): Record<"settings" | "files", Settings> {
   const { files = [], settings = [] } = Object.groupBy(Object.entries(items), ([key]) =>
-    key.startsWith("./") ? "files" : "settings",
+    isFile(key) ? "files" : key.includes("/") ? "elsewhere" : "settings",
   );
   return { settings: Object.fromEntries(settings), files: Object.fromEntries(files) };
 }
@@ -73,29 +75,34 @@ export function pathsOfItems(paths: Paths, items: Settings): readonly string[] {
   return [autoFile(paths), ...Object.keys(partsOf(items).files).map((key) => join(paths.data, key))];
 }
 
-/** Resolves to the former texts of the files that it has replaced. It replaces none if PostgreSQL cannot read them here. */
-export async function takeFiles(
+/**
+ * Gives a standby the primary's settings, or its files. Resolves to what it has replaced; undefined: nothing. Rejects, and changes nothing, if the
+ * server would not start with them here.
+ */
+export async function takeItems(
   here: Installation,
+  part: "settings" | "files",
   ofPrimary: Settings,
   signal: AbortSignal,
-): Promise<Settings> {
-  const { files: own } = partsOf(await itemsOf(here, Object.keys(ofPrimary)));
-  // A file in another encoding would be damaged.
-  const others = Object.entries(own).filter(
-    ([key, text]) => text !== ofPrimary[key] && !ofPrimary[key]?.includes("\uFFFD"),
+): Promise<Settings | undefined> {
+  const [own = {}, wanted = {}] = [await itemsOf(here, Object.keys(ofPrimary)), ofPrimary].map(
+    (items) => partsOf(items)[part],
   );
-  const write = async (texts: Settings): Promise<void> => {
-    for (const [key] of others) {
+  const write = async (items: Settings): Promise<unknown> => {
+    if (part === "settings") return writeShared(here, items);
+    for (const key of Object.keys(own)) {
       await here.account.mkdir(dirname(join(here.paths.data, key)));
-      await here.account.edit(join(here.paths.data, key), texts[key] ?? "");
+      await here.account.edit(join(here.paths.data, key), items[key] ?? "");
     }
   };
-  await write(ofPrimary);
-  // They may include a file, or name a locale, that this machine lacks.
-  if (others.length === 0 || (await configured(here, "port", signal).then(Boolean, () => false)))
-    return Object.fromEntries(others);
+  const others = Object.keys({ ...own, ...wanted }).filter((key) => own[key] !== wanted[key]);
+  if (others.length === 0) return undefined;
+  if (others.some((key) => wanted[key]?.includes("\uFFFD"))) throw new Error("they are not in UTF-8");
+  await write(wanted);
+  const refusal = await checkSettings(here, signal).then(({ refusals }) => refusals[0], errorText);
+  if (refusal === undefined) return Object.fromEntries(others.map((key) => [key, own[key] ?? ""]));
   await write(own);
-  return {};
+  throw new Error(refusal);
 }
 
 /** Each continues "it lacks". `pending`: the settings for which the standby needs a restart. `local`: its own. */
@@ -121,12 +128,4 @@ export function differences(
     old.length > 0 && `a restart for ${listed("the setting", old)}`,
     own.access !== primary.access && "the primary's rules in pg_hba.conf",
   ].filter((one) => one !== false);
-}
-
-/** The files that a standby could not take. As the primary it would give its own to the others. */
-export function otherFiles(own: Settings, ofPrimary: Settings): readonly string[] {
-  const names = Object.keys(ofPrimary).flatMap((key) =>
-    isFile(key) && own[key] !== ofPrimary[key] ? key.slice("./".length) : [],
-  );
-  return names.length === 0 ? [] : [`the primary's version of ${listed("the file", names)}`];
 }

@@ -26,8 +26,6 @@ const TIGHT_SPACE_BYTES = 2 * 1024 * 1024 * 1024;
 const MOST_SUBSCRIBERS = 16;
 const USED_EVERY_MS = 5000;
 
-const TIMELINE =
-  "select greatest(timeline_id, min_recovery_end_timeline) as timeline from pg_control_checkpoint(), pg_control_recovery()";
 /** A startup process that waits for a query does not notice a shorter max_standby_streaming_delay, nor tell which query it is. */
 const END_QUERIES = `select pg_terminate_backend(pid) from pg_stat_activity
   where backend_type = 'client backend' and pid <> pg_backend_pid() and (state <> 'idle' or backend_xmin is not null)`;
@@ -43,7 +41,6 @@ export class Observer {
   /** Found out by the upkeep. */
   pendingSettings: readonly string[] = [];
   replacedCode: string | undefined;
-  private timeline: number | undefined;
   private idle: { readonly position: number; readonly sinceMs: number } | undefined;
   /** The position at which the standby was first seen without a source. */
   private detachedAt: number | undefined;
@@ -80,7 +77,7 @@ export class Observer {
     }
     this.session.close();
     [this.last, this.idle, this.detachedAt, this.pendingSettings] = [undefined, undefined, undefined, []];
-    [this.replacedCode, this.timeline] = [undefined, undefined];
+    this.replacedCode = undefined;
     const rest = {
       ...ofData,
       ...(found && { isUsed: await this.isUsed(found.identity + found.copyId, signal) }),
@@ -114,12 +111,11 @@ export class Observer {
         ? await this.ofStandby(state, postmaster, signal)
         : { followers: state.followers ?? {}, ...(confirmers && { confirmers }) };
       const restartFor = [this.replacedCode ?? [], this.pendingSettings].flat().join(", ");
-      this.timeline = state.timeline ?? this.timeline ?? (await this.recoveredTimeline(postmaster, signal));
       return {
         server: "running",
         isPrimary: !state.isStandby,
         position: state.position,
-        timeline: this.timeline,
+        timeline: state.timeline,
         ...ofRole,
         ...(state.subscribers && { subscribers: namedAmong(state.subscribers, state.isStandby) }),
         ...this.progress.observe(state),
@@ -135,16 +131,6 @@ export class Observer {
         ...this.progress.observe(undefined),
       };
     }
-  }
-
-  /** Of a standby that has not streamed since its start. */
-  private async recoveredTimeline(postmaster: Postmaster, signal: AbortSignal): Promise<number> {
-    const [row] = await this.session.rows<{ timeline: number }>(
-      postmaster,
-      TIMELINE,
-      timeLimit(ANSWER_MS, signal),
-    );
-    return row?.timeline ?? 1;
   }
 
   private async ofStandby(

@@ -19,7 +19,8 @@ import {
 import { accessFilesElsewhere, restoreAccess } from "./access.js";
 import { Archive } from "./archive.js";
 import { checkSettings } from "./checks.js";
-import { profileOf, takeSettings, takeFilesOf } from "./comparison.js";
+import { profileOf } from "./comparison.js";
+import { takeItems } from "./configuration.js";
 import type { Settings } from "./contract.js";
 import { isStandby } from "./data-directory.js";
 import { keepNote, readNote } from "./identity.js";
@@ -102,12 +103,13 @@ export class PostgresqlAgent implements ReplicatingAgent {
 
   async fetchSettings(resource: ResourceSpec, source: CopySource, signal: AbortSignal): Promise<void> {
     const { here } = this.copyOf(resource);
-    await takeFilesOf(here, (await profileOf(here, source, signal)).profile, signal);
+    const { items, startFiles } = (await profileOf(here, source, signal)).profile;
+    if (startFiles !== undefined) await takeItems(here, "files", items, signal);
   }
 
   async takeSettings(resource: ResourceSpec, settings: Settings, signal: AbortSignal): Promise<void> {
     const { here } = this.copyOf(resource);
-    const postmaster = (await takeSettings(here, settings, signal)) ? await findPostmaster(here) : undefined;
+    const postmaster = (await takeItems(here, "settings", settings, signal)) && (await findPostmaster(here));
     if (postmaster?.isOwn === true) await send(here, postmaster, "SIGHUP");
   }
 

@@ -9,10 +9,8 @@ import type { ServerState } from "./server-state.js";
 const PROBE_EVERY_MS = 2000;
 /** A standby answers as soon as it has written, so one that has not for so long is stuck. */
 const STUCK_MS = 2000;
-/** @limit Databases: Time by which a standby may lag behind the primary. The address for reading leaves it. */
-const LATE_MS = 10_000;
 
-type Found = Pick<CopyState, "stall" | "stuckFollowers" | "lateFollowers" | "awaitsConfirmation">;
+type Found = Pick<CopyState, "stall" | "stuckFollowers" | "awaitsConfirmation">;
 
 export class Progress {
   private before: ServerState | undefined;
@@ -21,8 +19,6 @@ export class Progress {
   private diskProblem: string | undefined;
   /** By standby: since when it has been behind at the same position. */
   private behindSinceMs: ReadonlyMap<string, number> = new Map();
-  /** The positions of the last `LATE_MS`, and one before. */
-  private readonly written: { readonly position: number; readonly atMs: number }[] = [];
 
   constructor(private readonly here: Installation) {}
 
@@ -37,12 +33,10 @@ export class Progress {
         ? undefined
         : this.whyStalled(state);
     const stuckFollowers = state === undefined ? [] : this.stuckFollowers(state);
-    const lateFollowers = state === undefined ? [] : this.lateFollowers(state);
     this.before = state ?? before;
     return {
       ...(stall !== undefined && { stall }),
       ...(stuckFollowers.length > 0 && { stuckFollowers }),
-      ...(lateFollowers.length > 0 && { lateFollowers }),
       ...(state?.unconfirmed && state.unconfirmed === before?.unconfirmed && { awaitsConfirmation: true }),
     };
   }
@@ -70,17 +64,6 @@ export class Progress {
     };
     await Promise.all([...unanswered].map(touch));
     this.probeAtMs = host.clock.nowMs() + PROBE_EVERY_MS;
-  }
-
-  private lateFollowers({ followers, position }: ServerState): readonly string[] {
-    const [{ written }, atMs] = [this, this.here.host.clock.nowMs()];
-    written.push({ position, atMs });
-    const index = written.findLastIndex((one) => atMs - one.atMs >= LATE_MS);
-    const due = written[index]?.position ?? 0;
-    written.splice(0, Math.max(index, 0));
-    return Object.entries(followers ?? {}).flatMap(([name, lagBytes]) =>
-      position - lagBytes < due ? name : [],
-    );
   }
 
   private stuckFollowers({ flushed, position }: ServerState): readonly string[] {

@@ -1,10 +1,11 @@
-// The one query by which a running server is observed. It reads only memory.
+// The one query by which a running server is observed. It reads only memory, and on a standby that does not stream the control file.
 import { REPLICATION_ROLE } from "./settings.js";
 import { FAILS_OVER, HELD, IS_OWN, IS_SUBSCRIBED, IS_SYNCED } from "./slots.js";
 
 export const STATE = `select pg_is_in_recovery() as "isStandby", position::float8, (pg_last_wal_receive_lsn() - '0/0')::float8 as received,
   (extract(epoch from pg_last_xact_replay_timestamp()) * 1000)::int8::float8 as "latestWriteMs",
-  case when pg_is_in_recovery() then (select nullif(received_tli, 0) from pg_stat_wal_receiver)
+  case when pg_is_in_recovery() then coalesce((select nullif(received_tli, 0) from pg_stat_wal_receiver),
+    (select greatest(timeline_id, min_recovery_end_timeline) from pg_control_checkpoint(), pg_control_recovery()))
     else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end as timeline,
   current_setting('primary_conninfo') as connection, current_setting('synchronous_standby_names') as names,
   current_setting('archive_mode') <> 'off' as archives, processes.*, slots.*, senders.*
@@ -23,7 +24,7 @@ export const STATE = `select pg_is_in_recovery() as "isStandby", position::float
 export interface ServerState {
   readonly isStandby: boolean;
   readonly position: number;
-  readonly timeline: number | null;
+  readonly timeline: number;
   readonly received: number | null;
   readonly latestWriteMs: number | null;
   readonly connection: string;

@@ -48,6 +48,7 @@ import {
 } from "./facts.js";
 import { Failures } from "./failures.js";
 import { givesWay, isFit } from "./fitness.js";
+import { Lag } from "./lag.js";
 import { isForked, noteStep } from "./own-data.js";
 import { handOverStep, hasSuccessor, mayResume, noteFollowers, primaryStep } from "./primary.js";
 import { isRolledBack } from "./rollback.js";
@@ -87,6 +88,7 @@ export class Replica {
   private mayRun = false;
   private expectsServer = false;
   private readonly stall = new Stall();
+  private readonly lag = new Lag();
   private readonly unconfirmed = new Stall();
   /** An urgent stop was decided, and the copy has not been at rest since. */
   private isEnding = false;
@@ -116,6 +118,7 @@ export class Replica {
     const hasEnded = this.expectsServer && copy.server === "stopped" && !facts.isMaintained;
     this.expectsServer = copy.server !== "stopped" && copy.server !== "unmanaged";
     this.isEnding = false;
+    this.lag.note(copy, nowMs);
     this.stoppedSinceMs = copy.server === "stopped" ? (this.stoppedSinceMs ?? nowMs) : undefined;
     if (!this.expectsServer) this.forgetServer(nowMs);
     if (!this.expectsServer) memory.enforced = undefined;
@@ -273,14 +276,7 @@ export class Replica {
   }
 
   private ofPrimary({ copy, nowMs }: Facts): Partial<Report> & Pick<Report, "state"> {
-    const {
-      followers,
-      stuckFollowers,
-      lateFollowers,
-      confirmers = this.memory.confirmed,
-      port,
-      unreplicated,
-    } = copy;
+    const { followers, stuckFollowers, confirmers = this.memory.confirmed, port, unreplicated } = copy;
     const joining = confirmers?.nodes.filter((name) => this.joined?.includes(name) === false) ?? [];
     const [waits, failure] = [this.unconfirmed.reason(nowMs), this.failures.reason(nowMs)];
     const outage =
@@ -291,7 +287,7 @@ export class Replica {
       why: undefined,
       followers,
       stuckFollowers,
-      lateFollowers,
+      ...(this.lag.late.length > 0 && { lateFollowers: this.lag.late }),
       confirmers,
       outage,
       ...(joining.length > 0 && { joining }),
