@@ -2,12 +2,12 @@
 // that has become the account. The linter keeps the other files of the agent from the file system and from other processes.
 //
 // Root itself does only this, all of it here, apart from the network (see network.ts):
-// - It reads /proc, asks for the account's numbers, and calls systemctl.
+// - It reads /proc, asks for the account's numbers, calls systemctl and nft, and writes a drop-in for systemd.
 // - It makes or removes an empty directory that the parameters name, in a directory of root.
 // - It reads the password, from a file that the account cannot replace or has opened.
 // - It connects to a socket that the account has opened and owns, because pg_ident.conf admits the agent as root.
 import { constants, existsSync, readFileSync, readlinkSync, type Stats, type StatsFs } from "node:fs";
-import { chmod, lchown, mkdir, open, readlink, rmdir, stat } from "node:fs/promises";
+import { chmod, lchown, mkdir, open, readlink, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
 import {
   endingOf,
@@ -99,12 +99,19 @@ export class Account {
     return outputOf("systemctl", await asRoot(this.processes, ["systemctl", ...args], signal, { timeoutMs }));
   }
 
-  /** As root, like `systemctl`. */
+  /** As root: makes a drop-in that lasts until the next boot, or removes it. */
+  async dropIn(name: string, text: string | undefined, signal: AbortSignal): Promise<void> {
+    const path = `/run/systemd/system/${name}`;
+    if (existsSync(path) === (text !== undefined)) return;
+    await mkdir(dirname(path), { recursive: true });
+    await (text === undefined ? rm(path) : writeFile(path, text));
+    await this.systemctl(["daemon-reload"], signal);
+  }
+
+  /** As root. Never rejects. */
   async nft(rules: string, signal: AbortSignal): Promise<void> {
-    outputOf(
-      "nft",
-      await asRoot(this.processes, ["nft", "-f", "-"], signal, { input: rules, timeoutMs: 2000 }),
-    );
+    const options = { input: `${rules}\n`, timeoutMs: 2000 };
+    await asRoot(this.processes, ["nft", "-f", "-"], signal, options).catch(() => undefined);
   }
 
   /** A negative number names a group of processes. It is no error if they have ended. */

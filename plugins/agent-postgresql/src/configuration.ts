@@ -7,7 +7,7 @@ import { autoFile } from "./auto-conf.js";
 import { checkSettings } from "./checks.js";
 import { isUnder, type Settings } from "./contract.js";
 import { environmentFile } from "./environment.js";
-import type { Installation, Paths } from "./installation.js";
+import type { Installation } from "./installation.js";
 import { isLimit } from "./limits.js";
 import type { Ask } from "./session.js";
 import { serverFile } from "./settings.js";
@@ -69,11 +69,6 @@ export function partsOf(items: Settings): Record<"settings" | "files", Settings>
 
 /** See `CopyState.filesDigest`. */
 export const filesDigestOf = (items: Settings): string => digestOf(JSON.stringify(partsOf(items).files));
-
-/** The files from which the items come. */
-export function pathsOfItems(paths: Paths, items: Settings): readonly string[] {
-  return [autoFile(paths), ...Object.keys(partsOf(items).files).map((key) => join(paths.data, key))];
-}
 
 /**
  * Gives a standby the primary's settings, or its files. Resolves to what it has replaced; undefined: nothing. Rejects, and changes nothing, if the

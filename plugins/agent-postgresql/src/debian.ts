@@ -1,7 +1,5 @@
 // Debian's and Ubuntu's clusters: their files in /etc/postgresql, and their units.
-import { existsSync } from "node:fs";
-import { mkdir, rm, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { commandLine } from "@systole/sdk";
 import { hasSystemd } from "@systole/sdk/node";
 import { type Account, isForbidden, isWanted, ofProcess, isRoot } from "./account.js";
@@ -60,24 +58,20 @@ export async function canTakeFromBoot({ account, paths }: Installation): Promise
   );
 }
 
-const dropInOf = ({ cluster = "" }: Paths): string =>
-  `/run/systemd/system/${COMMON_UNIT}.d/systole-${cluster.replace("/", "-")}.conf`;
-
-/** The server has left its unit. So that a command for `COMMON_UNIT` does not pass unheard, a reload is sent on, and a stop or restart is refused. */
-export async function standInForUnit({ account, paths }: Installation, signal: AbortSignal): Promise<void> {
-  const path = dropInOf(paths);
-  if (paths.cluster === undefined || !hasSystemd() || !isRoot() || existsSync(path)) return;
-  const text = `# Systole runs the cluster ${paths.cluster}. Use \`systole restart\` or \`systole disable\` for it.
-[Unit]\nRefuseManualStop=yes\n[Service]\nExecReload=/usr/bin/pg_ctlcluster --skip-systemctl-redirect ${paths.cluster} reload\n`;
-  await mkdir(dirname(path), { recursive: true });
-  await writeFile(path, text);
-  await account.systemctl(["daemon-reload"], signal);
-}
-
-export async function giveUnitBack({ account, paths }: Installation, signal: AbortSignal): Promise<void> {
-  if (paths.cluster === undefined || !existsSync(dropInOf(paths))) return;
-  await rm(dropInOf(paths));
-  await account.systemctl(["daemon-reload"], signal);
+/** The server has left its unit. So that no command for `COMMON_UNIT` passes unheard, a reload is sent on, and a stop or restart is refused. */
+export async function standInForUnit(
+  { account, paths: { cluster } }: Installation,
+  isSo: boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  if (cluster === undefined || !hasSystemd() || !isRoot()) return;
+  const text = `# Systole runs the cluster ${cluster}. Use \`systole restart\` or \`systole disable\` for it.
+[Unit]\nRefuseManualStop=yes\n[Service]\nExecReload=/usr/bin/pg_ctlcluster --skip-systemctl-redirect ${cluster} reload\n`;
+  await account.dropIn(
+    `${COMMON_UNIT}.d/systole-${cluster.replace("/", "-")}.conf`,
+    isSo ? text : undefined,
+    signal,
+  );
 }
 
 function unitOfCluster({ cluster }: Paths): string {

@@ -11,30 +11,22 @@ export class HeldClients {
 
   constructor(private readonly here: Installation) {}
 
-  /** Never rejects: without nftables, clients are refused. */
+  /** Without nftables, clients are refused. */
   async hold(port: number, signal: AbortSignal): Promise<void> {
-    const rules = (["ip", "ip6"] as const).flatMap((family, index) => {
-      const version = [4, 6][index];
-      const addresses = this.here.network.known?.virtual.filter((address) => isIP(address) === version) ?? [];
-      if (addresses.length === 0) return [];
-      const elements = addresses.map((address) => `${address} timeout ${HOLD_MS}ms`).join();
-      return [
-        `set v${version} { type ipv${version}_addr; flags timeout; elements = { ${elements} }; }`,
-        `chain v${version} { type filter hook input priority raw; ${family} daddr @v${version} tcp dport ${port} tcp flags & (syn | ack) == syn drop; }`,
-      ];
-    });
-    if (rules.length === 0) return;
-    this.table = `table inet systole_held_${port}`;
-    await this.nft(`${this.table}\ndelete ${this.table}\n${this.table} {\n${rules.join("\n")}\n}`, signal);
+    const table = (this.table = `inet systole_held_${port}`);
+    const isNew = `tcp dport ${port} tcp flags & (syn | ack) == syn`;
+    const addresses = this.here.network.known?.virtual.filter((one) => isIP(one) !== 0) ?? [];
+    const rules = [
+      `table ${table}; delete table ${table}; table ${table}`,
+      ...[4, 6].map((ip) => `add set ${table} v${ip} { type ipv${ip}_addr; timeout ${HOLD_MS}ms; }`),
+      `add chain ${table} held { type filter hook input priority raw; ip daddr @v4 ${isNew} drop; ip6 daddr @v6 ${isNew} drop; }`,
+      ...addresses.map((address) => `add element ${table} v${isIP(address)} { ${address} }`),
+    ];
+    await this.here.account.nft(rules.join("\n"), signal);
   }
 
-  /** Never rejects. */
   async release(signal: AbortSignal): Promise<void> {
-    if (this.table !== undefined) await this.nft(`delete ${this.table}`, signal);
+    if (this.table !== undefined) await this.here.account.nft(`delete table ${this.table}`, signal);
     this.table = undefined;
-  }
-
-  private async nft(rules: string, signal: AbortSignal): Promise<void> {
-    await this.here.account.nft(`${rules}\n`, signal).catch(() => undefined);
   }
 }

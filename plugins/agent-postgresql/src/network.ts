@@ -2,9 +2,9 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
-import { BlockList, isIP } from "node:net";
+import { BlockList, connect, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
-import { type Clock, Mutex, type ReplicaNetwork } from "@systole/sdk";
+import { type Clock, Mutex, type ReplicaNetwork, timeLimit } from "@systole/sdk";
 import { canonicalAddress } from "@systole/sdk/node";
 
 /** Routes may change at any time. */
@@ -46,6 +46,21 @@ export class Network {
     const { own = [], virtual = [] } = this.known ?? {};
     const isNamed = own.some((address) => isIP(address) === 0);
     return [...own, ...(isNamed ? this.sources : []), ...virtual.filter((address) => isIP(address) !== 0)];
+  }
+
+  /** The median of several, so that a busy processor is not taken for a full queue. Infinity: the host does not answer. */
+  async roundTripMs(host: string | undefined, port: number, signal: AbortSignal): Promise<number> {
+    const timesMs: number[] = [];
+    while (timesMs.length < 5) {
+      const [sinceMs, socket] = [this.clock.nowMs(), connect(port, host)];
+      const isOpen = await once(socket, "connect", { signal: timeLimit(1000, signal) }).then(
+        Boolean,
+        () => false,
+      );
+      socket.destroy();
+      timesMs.push(isOpen ? this.clock.nowMs() - sinceMs : Infinity);
+    }
+    return timesMs.toSorted((one, other) => one - other)[2] ?? Infinity;
   }
 
   /** The addresses from which the nodes connect. The same on all of them. */

@@ -7,7 +7,7 @@ import { ClosedStandby } from "./closed-standby.js";
 import { isStandby, isUsed, spaceAt } from "./data-directory.js";
 import { identityOf } from "./identity.js";
 import type { Installation } from "./installation.js";
-import { findPostmaster, type Postmaster, recoveryOf, send } from "./postmaster.js";
+import { findPostmaster, type Postmaster, recoveryOf, send, replacedCode } from "./postmaster.js";
 import { Progress } from "./progress.js";
 import { lastComplaint } from "./server-log.js";
 import { type ServerState, STATE } from "./server-state.js";
@@ -40,7 +40,6 @@ export class Observer {
   wasOpen = false;
   /** Found out by the upkeep. */
   pendingSettings: readonly string[] = [];
-  replacedCode: string | undefined;
   private idle: { readonly position: number; readonly sinceMs: number } | undefined;
   /** The position at which the standby was first seen without a source. */
   private detachedAt: number | undefined;
@@ -77,7 +76,6 @@ export class Observer {
     }
     this.session.close();
     [this.last, this.idle, this.detachedAt, this.pendingSettings] = [undefined, undefined, undefined, []];
-    this.replacedCode = undefined;
     const rest = {
       ...ofData,
       ...(found && { isUsed: await this.isUsed(found.identity + found.copyId, signal) }),
@@ -110,7 +108,7 @@ export class Observer {
       const ofRole = state.isStandby
         ? await this.ofStandby(state, postmaster, signal)
         : { followers: state.followers ?? {}, ...(confirmers && { confirmers }) };
-      const restartFor = [this.replacedCode ?? [], this.pendingSettings].flat().join(", ");
+      const restartFor = [replacedCode(postmaster) ?? [], this.pendingSettings].flat().join(", ");
       return {
         server: "running",
         isPrimary: !state.isStandby,

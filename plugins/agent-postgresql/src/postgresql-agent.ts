@@ -17,6 +17,7 @@ import {
   waitFor,
 } from "@systole/sdk";
 import { accessFilesElsewhere, restoreAccess } from "./access.js";
+import { ifRefused } from "./account.js";
 import { Archive } from "./archive.js";
 import { checkSettings } from "./checks.js";
 import { profileOf } from "./comparison.js";
@@ -79,10 +80,7 @@ export class PostgresqlAgent implements ReplicatingAgent {
     const { here, server, replacement, upkeep } = this.copyOf(resource);
     if (network !== undefined) here.network.learn(network);
     const observed = await server.observer.inspect(signal);
-    const shared = await waitFor(
-      upkeep.shared(observed).catch(() => undefined),
-      { signal, limitMs: SETTINGS_MS },
-    );
+    const shared = await waitFor(upkeep.shared(observed).catch(ifRefused), { signal, limitMs: SETTINGS_MS });
     const state = { ...observed, ...shared, sourceAddresses: here.network.sources };
     if (state.server === "running") return { ...state, ...upkeep.findings(state) };
     if (state.server !== "stopped") return state;

@@ -18,7 +18,6 @@ import { uncovered, whoHasPort, whyNotListening } from "./listen.js";
 import { withNonlocalBind } from "./network.js";
 import { lastComplaint } from "./server-log.js";
 import { configured, preparedAddresses, serverFile } from "./settings.js";
-import { listed } from "./survey.js";
 
 /** How long a fast and an immediate shutdown may take before the next stronger one follows. */
 const FAST_MS = 20_000;
@@ -206,10 +205,8 @@ export async function loadCopies(here: Installation, postmaster: Postmaster): Pr
 /** What was installed since it started, in words. Undefined: nothing. */
 export function replacedCode({ pid }: ProcessIdentity): string | undefined {
   if (ofProcess(pid, "exe").endsWith(" (deleted)")) return "a new version";
-  const paths = ofProcess(pid, "maps").match(/(?<= r-xp .* )\/(?!dev\/|memfd:|SYSV)\S+(?= \(deleted\)$)/gm);
-  return paths === null
-    ? undefined
-    : listed("the new file", [...new Set(paths.map((path) => basename(path)))]);
+  const [path] = / r-xp .* \/(?!dev\/|memfd:|SYSV)\S+(?= \(deleted\)$)/m.exec(ofProcess(pid, "maps")) ?? [];
+  return path && `a new ${basename(path)}`;
 }
 
 function isPostgres([program = ""]: readonly string[]): boolean {

@@ -6,7 +6,6 @@ import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
 import {
   type Configuration,
-  pathsOfItems,
   readConfiguration,
   digestOf,
   filesDigestOf,
@@ -95,7 +94,8 @@ export class ProfileWriter {
   /** See `CopyState`. Empty until the profile has the present ones. Cheap enough for each inspection. */
   async shared(): Promise<Pick<CopyState, "settings" | "filesDigest">> {
     const [{ here, observer }, { items = {} }] = [this.server, this];
-    const files = await Promise.all(pathsOfItems(here.paths, items).map((path) => here.account.stat(path)));
+    const names = ["postgresql.auto.conf", ...Object.keys(partsOf(items).files)];
+    const files = await Promise.all(names.map((name) => here.account.stat(join(here.paths.data, name))));
     const signature = [files.map((file) => file?.mtimeMs), observer.last?.subscribers].join();
     if (signature !== this.signature || this.isOutdated) {
       this.isOutdated = !isDeepStrictEqual(await itemsOf(here, Object.keys(items)), this.items);

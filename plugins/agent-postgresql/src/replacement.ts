@@ -81,13 +81,7 @@ export class Replacement {
         "--progress",
         "--no-manifest",
         "--no-password",
-        ...(await rateOption(
-          here,
-          route,
-          primary.bytes + Object.values(primary.tablespaces).reduce((sum, one) => sum + one, 0),
-          rate,
-          signal,
-        )),
+        ...(await rateOption(here, route, primary, rate, signal)),
         ...(plan.wal === undefined ? [] : [`--waldir=${plan.wal}`]),
       ];
       await job.start(key, ["pg_basebackup", "-D", data, "-d", toPrimary(here, route), ...options], signal);

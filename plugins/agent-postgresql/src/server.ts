@@ -320,11 +320,8 @@ export class Server {
     const flushed = (await isStandby(this.here)) ? undefined : await this.flushed(signal);
     await waitFor(this.checkpoint(signal), { signal });
     if (flushed === undefined) return;
-    const limit = timeLimit(RELOAD_MS);
-    await Promise.all([
-      this.asker(limit)(END_OTHER_SENDERS, [flushed]),
-      this.clients.hold((await this.running()).port, limit),
-    ]);
+    const [limit, { port }] = [timeLimit(RELOAD_MS), await this.running()];
+    await Promise.all([this.asker(limit)(END_OTHER_SENDERS, [flushed]), this.clients.hold(port, limit)]);
   }
 
   private async flushed(signal: AbortSignal): Promise<string | undefined> {

@@ -17,7 +17,7 @@ import {
   startAlone,
   startCommand,
   unitOf,
-  giveUnitBack,
+  standInForUnit,
 } from "./debian.js";
 import { type Host, Installation, pathsOf } from "./installation.js";
 import { openDefaultFile } from "./listen.js";
@@ -210,7 +210,7 @@ export async function release(
   const { account } = here;
   const { data, config, work } = here.paths;
   if (!(await account.exists(work)) || (await findPostmaster(here)) !== undefined) return [];
-  await giveUnitBack(here, signal);
+  await standInForUnit(here, false, signal);
   for (const name of ["pgpass", "unarchived", "forced", "note"]) await account.remove(join(work, name));
   await account.remove(openDefaultFile(here.paths));
   if ((await identityOf(here)) === undefined) return [`${data} has no complete database.`];

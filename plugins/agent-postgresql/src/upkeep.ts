@@ -9,7 +9,7 @@ import { standInForUnit } from "./debian.js";
 import { keepId } from "./identity.js";
 import { higherLimits, isLimit, overriddenLimits } from "./limits.js";
 import { entriesOf, openDefaultFile, uncovered } from "./listen.js";
-import { loadCopies, type Postmaster, replacedCode } from "./postmaster.js";
+import { loadCopies, type Postmaster } from "./postmaster.js";
 import { ProfileWriter } from "./profile.js";
 import { admitRewind, keepRoles, verifierOf } from "./roles.js";
 import type { Server } from "./server.js";
@@ -96,11 +96,7 @@ export class Upkeep {
   }
 
   /** See `CopyState.settings`. */
-  async shared({
-    copyId,
-    isPrimary,
-    server,
-  }: CopyState): Promise<Pick<CopyState, "settings" | "filesDigest">> {
+  async shared({ copyId, isPrimary, server }: CopyState): Promise<Partial<CopyState>> {
     const { here } = this.server;
     if (copyId === undefined || server === "unmanaged") return {};
     if (this.migratedCopy !== copyId) await migrateOwnSettings(here, isPrimary !== true);
@@ -123,8 +119,7 @@ export class Upkeep {
     else await this.ofStandby(notice, signal);
     this.slotTrouble = await whySlotFillsDisk(server.here, ask);
     await this.keepRules(signal);
-    server.observer.replacedCode = replacedCode(postmaster);
-    await standInForUnit(server.here, signal);
+    await standInForUnit(server.here, true, signal);
   }
 
   /** See access.ts for why a standby waits. */
@@ -147,11 +142,8 @@ export class Upkeep {
 
   /** A primary may be stopped just after a change of its roles. */
   async beforeStop(signal: AbortSignal): Promise<void> {
-    if (this.server.observer.last?.isStandby === false)
-      await waitFor(
-        this.keepPassword(signal).catch(() => undefined),
-        { signal, limitMs: BEGIN_MS },
-      );
+    if (this.server.observer.last?.isStandby !== false) return;
+    await waitFor(this.keepPassword(signal), { signal, limitMs: BEGIN_MS }).catch(() => undefined);
   }
 
   /** Every copy follows the file of the password, and the primary keeps the roles. While that file cannot be read, its last password counts. */

@@ -183,7 +183,7 @@ export class JobKeeper {
     const { job, host, step } = this;
     if (job?.state !== "running") return;
     if (this.clock.nowMs() - step.sinceMs > job.withinMs) return this.timeOut(job);
-    if (job.revision === 0 && this.clock.nowMs() - step.sinceMs > RESERVATION_MS)
+    if ((job.revision === 0 || isForAllNodes(job)) && this.clock.nowMs() - step.sinceMs > RESERVATION_MS)
       await this.endIfHalfBegun(job);
     if (this.job !== job) return;
     if (isForAllNodes(job) && host.succeeds(job.node)) {
