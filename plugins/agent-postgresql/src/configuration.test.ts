@@ -30,7 +30,7 @@ it("takes the primary's files whole, but none that PostgreSQL cannot read here",
   const take = (text: string) =>
     takeItems(here, "files", { "./more.conf": text, "./../x.conf": "b = 1" }, signal);
   expect([await take("a = 2"), await take("a = 2")]).toEqual([{ "./more.conf": "a = 1" }, undefined]);
-  await expect(take("typo")).rejects.toThrow();
+  await expect(take("typo")).rejects.toThrow(/postgres/);
   expect(readFileSync(`${data}/more.conf`, "utf8")).toBe("a = 2");
 });
 
