@@ -336,7 +336,7 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
       // Debian's files are copied by `sync`.
       if (!isDebian)
         it(
-          "names a file that a standby no longer takes, also for a setting that clients do not notice",
+          "replaces a standby's edit of a file with the primary's, and leaves it its own values",
           { tags: "soak" },
           async () => {
             const primary = await healthy();
@@ -344,20 +344,13 @@ describeInLab("PostgreSQL as its owner has set it up", () => {
             const append = (machine: Machine, size: string) =>
               sh(machine, `echo 'maintenance_work_mem = ${size}' >> ${fileOf("postgresql.conf")}`);
             await append(standby, "70MB");
-            await expect
-              .poll(() => said(primary, "status"), SOON)
-              .toContain(`on ${standby.name} lacks the primary's version of the file postgresql.conf`);
-            expect(await said(primary, "diff", "db")).not.toContain("equal");
-            await append(primary, "70MB");
-            await healthy();
+            await expect.poll(() => said(standby, "events"), SOON).toContain("has replaced its own edit");
+            await sh(standby, `grep 70MB ${native.data}.systole/postgresql.conf.former`);
             await append(primary, "80MB");
             await expect.poll(() => shown(standby, "maintenance_work_mem"), SOON).toBe("80MB");
             // The way of the manual to a node's own size.
-            await sh(standby, `echo 'maintenance_work_mem = 90MB' > ${native.data}.conf`);
-            await sh(
-              primary,
-              `echo "include_if_exists '${native.data}.conf'" >> ${fileOf("postgresql.conf")}`,
-            );
+            await sh(standby, `echo 'maintenance_work_mem = 90MB' >> ${native.data}.systole/local.conf`);
+            await alter(primary, "set maintenance_work_mem = '85MB'");
             await expect.poll(() => shown(standby, "maintenance_work_mem"), SOON).toBe("90MB");
             await healthy();
           },

@@ -1,9 +1,10 @@
 // A rolling upgrade from the last release and a rollback, on the cluster that its `init` and `join` have made.
 import { expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
+import { parse } from "yaml";
 import { editConfiguration } from "../lab-kit/init-and-join.js";
 import { Lab } from "../lab-kit/lab.js";
-import { WEB } from "../lab-kit/machine-files.js";
+import { WEB, YAML_FILE } from "../lab-kit/machine-files.js";
 import { type ClusterProgram, PROGRAMS } from "../lab-kit/programs.js";
 import { programAt, releasedLauncher } from "./released-program.js";
 
@@ -26,21 +27,26 @@ describeInLab("a cluster of the last release", () => {
       programs.set(name, program);
       await lab.start([name]);
     };
-    const groups = [`web: { resources: [${WEB}/24] }`];
-    const addGroupOn = async (name: string, address: string): Promise<void> => {
-      groups.push(`of-${name}: { resources: [${address}/24] }`);
-      editConfiguration(lab.node(name), `groups: { ${groups.join(", ")} }`);
-      await systole(name, "apply");
-      expect(lab.holdersOf(address)).toHaveLength(1);
+    const other = "10.10.180.218";
+    /** Applies another file, so that the node's own one has no edits after a refusal. */
+    const applyOn = (name: string, yaml: string): Promise<string> => {
+      editConfiguration(lab.node(name), yaml, "/etc/ha.d/next.yaml");
+      return systole(name, "apply", "/etc/ha.d/next.yaml");
     };
+    const addGroupOn = (name: string): Promise<string> =>
+      applyOn(name, `groups: { web: { resources: [${WEB}/24] }, other: { resources: [${other}/24] } }`);
+    const overridesOf = (name: string): unknown => parse(lab.node(name).read(YAML_FILE)).overrides;
 
+    editConfiguration(lab.node("charlie"), "logging: { level: 1 }");
+    await replace("charlie", released);
     await systole("alpha", "move", "web", "bravo");
     await replace("alpha", PROGRAMS.systole);
     await lab.servedBy("bravo");
     await systole("alpha", "move", "web", "alpha");
     await lab.servedBy("alpha");
-    await addGroupOn("alpha", "10.10.180.218");
-    await addGroupOn("bravo", "10.10.180.219");
+    await expect(addGroupOn("alpha")).rejects.toThrow(/bravo still runs Systole 1.2/);
+    await expect(addGroupOn("bravo")).rejects.toThrow(/alpha/);
+    expect(lab.holdersOf(other)).toEqual([]);
     await systole("bravo", "move", "web", "charlie");
     await replace("bravo", PROGRAMS.systole);
     await lab.servedBy("charlie");
@@ -48,6 +54,12 @@ describeInLab("a cluster of the last release", () => {
     // The node that serves goes last, and the move brings its group back.
     await replace("charlie", PROGRAMS.systole);
     await lab.servedBy("charlie");
+    const overrides = { charlie: { settings: { logging: { level: 1 } } } };
+    await expect.poll(() => lab.names.map(overridesOf), { timeout: 90_000 }).toEqual(lab.names.map(() => overrides));
+    await addGroupOn("alpha");
+    expect(lab.holdersOf(other)).toHaveLength(1);
+    // 1.2 does not know that key.
+    await applyOn("alpha", "overrides: {}");
     await replace("alpha", released);
     await lab.servedBy("charlie");
     await systole("alpha", "move", "web", "alpha");
