@@ -191,10 +191,10 @@ export class JobKeeper {
       const next = changed(job, { node: host.node, round: job.round + 1 }, line, this.clock.wallMs());
       return void (await this.answer({ action: "write", job: next }, host.node));
     }
-    if (job.node !== host.node || step.starts >= MAX_STARTS || (await host.isWorking())) return;
-    // The peers may have stopped the job while this machine was off.
-    if (job.step === "reboot") await this.takeNewerCopy(job);
-    if (this.job !== job) return;
+    if (job.node !== host.node || (await host.isWorking())) return;
+    // The peers may have the end of the job, because this machine was off, or its disk was full.
+    if (job.step === "reboot" || step.starts > 0) await this.takeNewerCopy(job);
+    if (this.job !== job || step.starts >= MAX_STARTS) return;
     step.starts += 1;
     await host.recordWorker(await host.startWorker());
   }

@@ -16,11 +16,13 @@ it.each([
   [10_055, "the power fails during a revocation"],
   [20_119, "an update begins while a node leaves"],
   [20_414, "an edit is saved while a node is deleted"],
-  [30_359, "the peer is lost while it gets the job of an edit"],
+  [30_359, "the peer is lost during an edit"],
   [50_265, "a machine loses its power while it joins, and joins again"],
   [50_514, "the power fails right after a join"],
   [50_844, "an update has not reached the node that follows it"],
-  [60_085, "a worker that is cut off undoes an edit that its successor has committed"],
+  [60_085, "a node is cut off while an edit is on probation"],
+  [5_100_015, "a job for keys begins without the node that has lost its power"],
+  [5_100_280, "the disk of a worker is too full to note that its update has stopped"],
 ])("seed %i: %s", async (seed) => expect((await Life.live(planOf(seed))).complaint).toBeUndefined());
 
 it("serves the page on a node that returns while it is enabled", async () => {
