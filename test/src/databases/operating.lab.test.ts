@@ -67,8 +67,9 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     await systole("node", "standby", "charlie");
     await native.whole(TWO);
     expect((await native.lab.run("alpha", "node", "standby", standby())).stderr).toContain(
-      "afterwards no node would serve db",
+      `the commits of ${primary().name} would wait for a standby`,
     );
+    await native.until("the outage", async () => (await systole("status")).includes("acknowledges no write"));
     expect((await result("node", "standby", primary().name)).reason).toContain("no standby can take db over");
     for (const name of THREE) await systole("node", "online", name);
     await native.whole();

@@ -55,7 +55,9 @@ describeInLab("a cluster of the last release", () => {
     await replace("charlie", PROGRAMS.systole);
     await lab.servedBy("charlie");
     const overrides = { charlie: { settings: { logging: { level: 1 } } } };
-    await expect.poll(() => lab.names.map(overridesOf), { timeout: 90_000 }).toEqual(lab.names.map(() => overrides));
+    await expect
+      .poll(() => lab.names.map(overridesOf), { timeout: 90_000 })
+      .toEqual(lab.names.map(() => overrides));
     await addGroupOn("alpha");
     expect(lab.holdersOf(other)).toHaveLength(1);
     // 1.2 does not know that key.
