@@ -122,7 +122,8 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     { ...LONG, tags: "soak" },
     async () => {
       const higher = native.lab.node(standby());
-      await native.sql(higher, "alter system set max_locks_per_transaction = 128");
+      const setLocal = (line: string) => higher.shell(`echo ${line} > ${native.data}.systole/local.conf`);
+      await setLocal("max_locks_per_transaction = 128");
       await systole("restart", "db", "--node", higher.name);
       await native.whole();
       await systole("move", "db", higher.name, "--for", "1h");
@@ -133,14 +134,14 @@ describeInLab("operating PostgreSQL on three nodes", () => {
       await native.lab.power.switchOn(higher.name);
       await native.until("its return", async () => (await native.whole()) === higher);
       await systole("clear", "db");
-      await alter("reset max_locks_per_transaction");
+      await setLocal("");
       await systole("restart", "db");
       await passesCheck();
     },
   );
 
   it(
-    "names a setting that the next primary has missed, also after a rewind",
+    "names and replaces a setting that a lost primary had not published",
     { ...LONG, tags: "soak" },
     async () => {
       const former = primary();
@@ -152,15 +153,9 @@ describeInLab("operating PostgreSQL on three nodes", () => {
       await native.lab.end(cable);
       await native.writesAgain();
       await native.lab.power.switchOn(former.name);
-      await native.until("the problem", async () =>
-        (await native.lab.run(former.name, "status")).stdout.includes("the primary's setting work_mem"),
-      );
-      expect(former.logTail(100)).toContain("replica.rewound");
-      expect(await native.sql(former, "show work_mem")).toBe("7MB");
-      await alter("set work_mem = '7MB'");
-      await passesCheck();
-      await alter("reset work_mem");
-      await native.until("the reset", async () => (await native.sql(former, "show work_mem")) === "4MB");
+      await native.whole();
+      expect(former.logTail(100)).toMatch(/replica.settings-replaced .*work_mem[^]*replica.rewound/);
+      expect(await native.sql(former, "show work_mem")).toBe("4MB");
       await passesCheck();
     },
   );
