@@ -151,13 +151,25 @@ it("lets no secret file take effect before it is applied, and restores one whose
   expect(alpha.read(`${file}.former`)).toContain("undone");
 });
 
-it("keeps the changes of both sides of a cut as a conflict, until an operator chooses", async () => {
+it("keeps the changes of both sides of a cut", async () => {
+  const { cluster, alpha, bravo, all, healthy } = await joined(2);
+  const mend = isolate(alpha);
+  await cluster.pass(20_000);
+  await set(bravo, SLOWER).must("apply");
+  await withGroup(alpha).must("apply");
+  const wanted = { ...fileOf(alpha), ...SLOWER };
+  mend();
+  await cluster.until(() => expect(all.map(fileOf)).toEqual([wanted, wanted]));
+  await healthy();
+});
+
+it("keeps two changes of one setting as a conflict, until an operator chooses", async () => {
   const { cluster, alpha, bravo, all, healthy } = await joined(2);
   const mend = isolate(alpha);
   await cluster.pass(20_000);
   await set(bravo, SLOWER).must("apply");
   const wanted = fileOf(bravo);
-  await withGroup(alpha).must("apply");
+  await set(alpha, { timings: { deadtime: "11s" } }).must("apply");
   mend();
   await cluster.until(async () => expect(await alpha.must("record")).toContain("Conflict in configuration"));
   await alpha.must("record choose configuration bravo");

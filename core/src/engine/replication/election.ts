@@ -101,7 +101,8 @@ function proposal(facts: Facts, before: SyncSet, level: readonly HeardPeer[], me
   for (const { name } of level) memory.streamedAtMs.set(name, nowMs);
   const history = [...before.history, { ...note.ballot, start: copy.position ?? 0 }];
   const confirmers = canAgreeWithoutOne(facts) ? confirmersAmong(names, peers.length + 1) : NO_CONFIRMERS;
-  const { isOnlyCopy } = before;
+  // After a removal the other copies wait for an operator.
+  const isOnlyCopy = before.isOnlyCopy === true || note.wasRemoved === true || undefined;
   return establish(
     facts,
     note.ballot,

@@ -26,7 +26,7 @@ export interface SyncSet extends Ballot, Confirmers {
   readonly era?: number | undefined;
   /** The latest terms, this one last. */
   readonly history: readonly TermStart[];
-  /** No standby has followed since the database was founded, or promoted by force. */
+  /** No standby has followed since the database was founded, added again, or promoted by force. */
   readonly isOnlyCopy?: boolean | undefined;
   /** When it was proposed, for people. */
   readonly wallMs: number;

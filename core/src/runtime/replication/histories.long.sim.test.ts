@@ -427,3 +427,16 @@ it("serves with intact data and the latest settings after all state directories 
   expect(await cluster.becomesWhole()).toBe(true);
   expect(cluster.nodes.map(({ server }) => server.settings["work_mem"])).toEqual(["7MB", "7MB", "7MB"]);
 });
+
+it("serves alone when a database that was removed is added again", async () => {
+  const { cluster, time } = await open("three nodes");
+  for (const node of cluster.nodes) order(node, "stop");
+  cluster.resources = [];
+  await time.run(15_000);
+  cluster.resources = [SPEC];
+  for (const node of cluster.nodes) {
+    cluster.powerOff(node);
+    restart(cluster, node);
+  }
+  expect(await cluster.serves(20_000)).toBe(true);
+});

@@ -13,6 +13,7 @@ import { ownStatus } from "../../node/control/control-client.js";
 import { type OperateOptions, printResult } from "../../node/control/operate.js";
 import { MAX_TIMEOUT_MS } from "../../node/control/protocol.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
+import { decodeState } from "../../node/reconfigure/revision.js";
 import type { RecordQuestion, RecordReport } from "./record-service.js";
 
 /** How much longer the call lasts than the request, so that the service's answer arrives. */
@@ -136,6 +137,7 @@ function conflictLines(setting: string, { kept, other }: RecordConflict): readon
 }
 
 function differingLines(kept: unknown = "", other: unknown = ""): readonly string[] {
-  const { hunks } = structuredPatch("", "", String(kept), String(other), "", "", { context: 2 });
+  const [one = "", two = ""] = [kept, other].map((value) => decodeState(String(value)).current.text);
+  const { hunks } = structuredPatch("", "", one, two, "", "", { context: 2 });
   return hunks.flatMap(({ oldStart, lines }) => [`@@ line ${oldStart}`, ...lines]);
 }

@@ -3,6 +3,7 @@
 import { isSameData } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import type { RecordConflict } from "@systole/core/ports";
+import { randomUuid } from "../../kit/random.js";
 import { background, pause, unlessAborted, waitFor } from "../../kit/time.js";
 import { livingNodes } from "../peers/living-peers.js";
 import { type Facts, Report, decide, sideToKeep } from "./decide.js";
@@ -14,6 +15,7 @@ import {
   isChanging,
   recordedIn,
   writeState,
+  type Revision,
 } from "./revision.js";
 import type { SharedContext } from "./shared-context.js";
 
@@ -68,7 +70,7 @@ export class Coordinator {
     if (recorded === undefined || living[0] !== status.self) return undefined;
     const conflict = status.policy.record?.conflicts?.["configuration"];
     // Any write would end the conflict, and with it the change of the other side.
-    if (conflict !== undefined) return this.endConflict(recorded.state, conflict);
+    if (conflict !== undefined) return this.endConflict(recorded, conflict);
     if (!isChanging(status)) return recorded.state.current.isPartial ? this.complete(recorded) : undefined;
 
     const { state } = recorded;
@@ -135,15 +137,30 @@ export class Coordinator {
     if (ok) this.endPause();
   }
 
-  private async endConflict(kept: SharedState, { other, base }: RecordConflict): Promise<number | undefined> {
+  private async endConflict(recorded: Recorded, conflict: RecordConflict): Promise<number | undefined> {
     const { handle, signal } = this.context;
-    const side =
-      typeof other.value === "string"
-        ? sideToKeep(kept, decodeState(other.value), base === undefined ? undefined : decodeState(base))
-        : undefined;
-    if (side === undefined) return undefined;
+    if (typeof conflict.other.value !== "string") return undefined;
+    const [other, base] = [
+      decodeState(conflict.other.value),
+      conflict.base === undefined ? undefined : decodeState(conflict.base),
+    ];
+    const side = sideToKeep(recorded.state, other, base);
+    if (side === undefined) return base && this.keepBoth(recorded, other.current, base.current);
     const change = { kind: "choose", setting: "configuration", side } as const;
     await handle.request({ kind: "record", change, recordOnly: true }, signal);
+    return LOOK_EVERY_MS;
+  }
+
+  private async keepBoth(recorded: Recorded, other: Revision, base: Revision): Promise<number | undefined> {
+    const { machine, handle, signal, configuration, model } = this.context;
+    const { current: kept, candidate } = recorded.state;
+    const both = (await import("./both-sides.js")).withBothChanges(base, kept, other);
+    if (both === undefined || candidate !== undefined) return undefined;
+    const id = randomUuid(machine.system);
+    const revision = { ...both, id, parent: kept.id, by: { id: id.slice(0, 8), node: model().self } };
+    const { change } = await configuration.check(revision, undefined);
+    if (change === undefined || change.blockers.length > 0) return undefined;
+    await writeState(handle, { current: revision }, recorded, signal);
     return LOOK_EVERY_MS;
   }
 

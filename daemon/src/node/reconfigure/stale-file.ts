@@ -41,7 +41,7 @@ export function takenBack(wanted: readonly SettingChange[], history: FileHistory
   });
 }
 
-const overlaps = (one: readonly string[], other: readonly string[]): boolean =>
+export const overlaps = (one: readonly string[], other: readonly string[]): boolean =>
   one.every((key, at) => at >= other.length || other[at] === key);
 
 function shown(path: readonly string[], value: unknown): string {
