@@ -60,8 +60,10 @@ async function measure(groups: number, rounds: number, launcher: string): Promis
     for (let round = 1; round <= rounds; round += 1) {
       for (const line of COMMANDS) {
         if (line === "plan") editConfiguration(lab.node("alpha"), `defaults: { failure-timeout: ${round}h }`);
-        // `doctor` exits with an error for its findings.
-        await timed(line, () => lab[line === "doctor" ? "run" : "systole"]("alpha", ...line.split(" ")));
+        // These two exit with 2 for what they find.
+        await timed(line, () =>
+          lab[["doctor", "plan"].includes(line) ? "run" : "systole"]("alpha", ...line.split(" ")),
+        );
       }
       const { page, close } = await openBrowser();
       await timed(FIRST_VIEW, async () => {
