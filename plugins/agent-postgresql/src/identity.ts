@@ -58,7 +58,7 @@ export async function keepId(here: Installation): Promise<void> {
   await here.account.write(idFile(here.paths), `${(await labelOf(here)).copyId}\n`);
 }
 
-/** See `ReplicatingAgent.keepNote`. Its first line ties it to the directory, which a restore makes anew. */
+/** See `ReplicatingAgent.keepNote`. The note begins with the id of the data directory, so a restored backup does not match. */
 export async function keepNote(here: Installation, text: string): Promise<void> {
   const path = noteFile(here.paths);
   await here.account.write(path, `${await directoryId(here)}\n${text}`).catch(async (error: unknown) => {

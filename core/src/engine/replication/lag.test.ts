@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { Lag } from "./lag.js";
 
-it("calls a standby late only when it lacks what was written 10 s ago, however few bytes that are", () => {
+it("calls a standby late when it lags by 10 s, even by only a few bytes", () => {
   const lag = new Lag();
   const lateAt = (atMs: number, position: number, followers: Record<string, number>) => {
     lag.note({ server: "running", position, followers }, atMs);

@@ -5,7 +5,7 @@ import type { CopyState } from "../../ports/index.js";
 const LATE_MS = 10_000;
 
 export class Lag {
-  /** The standbys that have not applied what was written `LATE_MS` ago. */
+  /** The standbys that lag by more than `LATE_MS`. */
   late: readonly string[] = [];
   /** The primary's positions of that time, and one before. */
   private readonly written: { readonly position: number; readonly atMs: number }[] = [];

@@ -158,7 +158,7 @@ export class ClusterFacts {
     return this.parsed(key, this.init.view().record?.values?.[key]?.value, readSettings);
   }
 
-  /** Replaces those that `settings` has just returned. Rejects unless it is done. */
+  /** Writes the settings to the record by compare-and-set. Rejects unless the write is confirmed. */
   publishSettings(settings: PublishedSettings, signal: AbortSignal): Promise<void> {
     const { version = 0 } = this.init.view().record?.values?.[this.settingsKey] ?? {};
     return this.set(this.settingsKey, version, settings, signal);

@@ -369,7 +369,7 @@ it("fails over from a primary whose commits wait for the standbys", async () => 
   expect(await cluster.serves(15_000)).toBe(true);
 });
 
-it("copies the only standby anew while commits wait for it", async () => {
+it("recopies the only standby while commits wait for a standby", async () => {
   const { cluster, time, alpha, charlie } = await open("three nodes");
   cluster.powerOff(alpha);
   await time.run(5000);

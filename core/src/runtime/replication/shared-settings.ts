@@ -59,7 +59,7 @@ export class SharedSettings {
     return this.take(own, had, latest).catch(failed);
   }
 
-  /** `report` with the number, and with what has failed. */
+  /** Adds the settings number and the last failure to the report. */
   addedTo(report: Report, { copy, note, self }: Facts): Report {
     const { had, failure } = this;
     const isWriter = note.syncSet?.leader === self;

@@ -1,4 +1,4 @@
-// The history of the configuration, for `systole config`. Each node notes what has changed whenever it runs another current revision.
+// The history of the configuration, for `systole config`. Each node logs the changed settings when a new revision becomes current.
 import { join } from "node:path";
 import type { Files } from "@systole/core/files";
 import { parsedJson } from "@systole/core/ports";

@@ -164,7 +164,7 @@ export const READ_AT_START = [
   "security.insecure",
 ];
 
-/** Both are empty if the running daemon can apply everything. `changedKeys`: those of `READ_AT_START` that have changed. */
+/** Both lists are empty if the running daemon can apply the whole change. `changedKeys`: the changed keys of `READ_AT_START`. */
 export function obstaclesTo(
   installation: Installation,
   running: Before,

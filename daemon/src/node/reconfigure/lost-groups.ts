@@ -42,7 +42,7 @@ export function whyUnserved(
 ): string | undefined {
   const lost = lostAmong(groups, baseline);
   const failing = groups.filter(isFailing);
-  // A node that returns brings its old failures along, so only those of a node that has had the group count.
+  // A returning node reports its old failures, so only failures on a node that has run the group count.
   const hasNewFailure = failing.some(({ key, owner, failures = [] }) =>
     failures.some(
       ({ node, count }) =>

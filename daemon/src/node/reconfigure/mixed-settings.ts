@@ -119,7 +119,7 @@ function carriersOf({ settings, model }: Side): readonly Carrier[] {
   ];
 }
 
-/** For `mqtt:cloud`: the settings of the plugin with `mqtt` in its name, without its other brokers. Without such a plugin, those of all plugins. */
+/** For `mqtt:cloud`: the settings of the plugin with `mqtt` in its name, without its other brokers. If no plugin matches, the settings of all plugins. */
 function settingsOfTransport(name: string, settings: Settings): unknown {
   const [kind = "", own = kind] = name.split(":");
   const plugins = listOf(settings["plugins"]);

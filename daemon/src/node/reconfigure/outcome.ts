@@ -1,4 +1,4 @@
-// Watches a change that is in the record, and says what has become of it. It changes nothing, so any daemon of the node can go on watching.
+// Reports the result of a recorded change. This code only reads, so a new daemon can continue the wait.
 import { everyNodeBut, firstOnes } from "@systole/core";
 import { pause, pauseWhile, waitFor } from "../../kit/time.js";
 import { livingNodes, unheardNodes } from "../peers/living-peers.js";

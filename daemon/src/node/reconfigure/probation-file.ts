@@ -12,7 +12,7 @@ const Names = v.array(v.string());
 export const Fitness = v.object({
   groups: Names,
   peers: Names,
-  /** As `PEER LINK`: those that are up, and that the candidate keeps. */
+  /** The links that are up and stay in the candidate, each as `PEER LINK`. */
   links: Names,
   /** The groups that it could not serve, and the plugins and quorums that had failed. */
   hindered: Names,

@@ -73,7 +73,7 @@ export class SecretFiles {
     return { ...(await digestsOf(this.files, ha, [...startFilesOf(loaded.model, ha)])), ...stored };
   }
 
-  /** Points the links of `model` to these contents, except those of `kept`. */
+  /** Points each secret file's link to the content in `digests`. Existing links named in `kept` stay. */
   link(model: ClusterModel, digests: Digests, kept: ReadonlySet<string> = new Set()): void {
     const { blocking } = this.files;
     this.linked(model, (name) => {
