@@ -15,7 +15,7 @@ import { kept } from "./data-directory.js";
 import { identityOf } from "./identity.js";
 import { canTakeFromBoot, setStartedAtBoot } from "./debian.js";
 import { Installation, pathsOf } from "./installation.js";
-import { PostgresqlAgent } from "./postgresql-agent.js";
+import { postgresqlAgent } from "./postgresql-agent.js";
 import { findPostmaster, launch, type Postmaster, shutDown } from "./postmaster.js";
 import { makeRoom, type Plan, planRoom } from "./room.js";
 import { Session } from "./session.js";
@@ -79,14 +79,14 @@ describe.runIf(process.getuid?.() === 0 && fs.statSync("/").uid === 0)("the acco
   it("has an hba_file elsewhere kept equal, if that is its own", async () => {
     shell("mkdir elsewhere; touch elsewhere/pg_hba.conf");
     fs.writeFileSync(`${root}/bin/postgres`, `#!/bin/sh\necho ${root}/elsewhere/pg_hba.conf`);
-    const agent = new PostgresqlAgent({ ...here.host, processes: new NodeProcesses() });
+    const agent = postgresqlAgent({ ...here.host, processes: new NodeProcesses() });
     const { data, config, programs, user, passwordFile: password } = here.paths;
     const parameters = { data, config, programs, user };
     const needs = () =>
-      agent.needs({ name: "db", args: [], parameters, parameterFiles: { password } }, signal);
-    expect((await needs()).configuration).toEqual([config]);
+      agent.needs?.({ name: "db", args: [], parameters, parameterFiles: { password } }, signal);
+    expect((await needs())?.configuration).toEqual([config]);
     shell("chown nobody elsewhere/pg_hba.conf");
-    expect((await needs()).configuration).toContain(`${root}/elsewhere/pg_hba.conf`);
+    expect((await needs())?.configuration).toContain(`${root}/elsewhere/pg_hba.conf`);
   });
 
   it("gets nothing of root's files through links", async () => {

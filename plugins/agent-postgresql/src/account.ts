@@ -3,11 +3,11 @@
 //
 // Root itself does only this, all of it here, apart from the network (see network.ts):
 // - It reads /proc, asks for the account's numbers, calls systemctl and nft, and writes a drop-in for systemd.
-// - It makes or removes an empty directory that the parameters name, in a directory of root.
+// - It makes an empty directory that the parameters name, in a directory of root.
 // - It reads the password, from a file that the account cannot replace or has opened.
 // - It connects to a socket that the account has opened and owns, because pg_ident.conf admits the agent as root.
 import { constants, existsSync, readFileSync, readlinkSync, type Stats, type StatsFs } from "node:fs";
-import { chmod, lchown, mkdir, open, readlink, rm, rmdir, stat, writeFile } from "node:fs/promises";
+import { chmod, lchown, mkdir, open, readlink, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
 import {
   endingOf,
@@ -244,14 +244,6 @@ export class Account {
           { cause: error },
         );
     }
-  }
-
-  /** Undoes `provideDirectory`, if the directory is empty. */
-  async withdrawDirectory(path: string): Promise<void> {
-    await this.call("rmdir", path).catch(
-      (error: unknown) =>
-        isForbidden(error) && inDirectoryOfRoot(path, (directory, names) => rmdir(join(directory, ...names))),
-    );
   }
 
   /** The account learns the secret. So if it can choose the file, it must be able to read it. */

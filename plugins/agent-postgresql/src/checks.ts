@@ -1,6 +1,7 @@
 // Holds the owner's configuration and databases against the contract, for `init`, `sync` and `doctor`. It reads the files as this process sees them,
 // which in a trial of `sync` are not those of the running server.
 import { resolve } from "node:path";
+import { errorText } from "@systole/sdk";
 import { ArchiveStore } from "./archive-store.js";
 import { alteredSettings } from "./auto-conf.js";
 import { type Settings, termsOf } from "./contract.js";
@@ -33,10 +34,11 @@ export interface Verdict {
   readonly files: readonly string[];
 }
 
-/** Rejects with PostgreSQL's words if it cannot read the files. `ask`: of a server that runs with them. */
+/** `ask`: of a server that runs with these files. */
 export async function checkSettings(here: Installation, signal: AbortSignal, ask?: Ask): Promise<Verdict> {
   const terms = termsOf("checked", await here.version(signal));
-  const all = await allConfigured(here, ["ssl", ...terms.map(([name]) => name)], signal);
+  const all = await allConfigured(here, ["ssl", ...terms.map(([name]) => name)], signal).catch(errorText);
+  if (typeof all === "string") return { refusals: [all], warnings: [], files: [] };
   const altered = await alteredSettings(here);
   const [refusals, warnings, files]: [string[], string[], string[]] = [[], [], []];
   for (const [name, { refuses, warns, refers, why }] of terms) {

@@ -1,8 +1,8 @@
 // A standby that has applied its whole log and still takes no connection. That happens after a restart during a transaction with more than 64
 // subtransactions: only a primary can tell it that this has ended. Its position must be read from its files, or after a power failure none could be elected.
-import { join } from "node:path";
 import type { CopyState } from "@systole/sdk";
 import { ofProcess } from "./account.js";
+import { autoFile } from "./auto-conf.js";
 import { controlData } from "./data-directory.js";
 import type { Installation } from "./installation.js";
 import type { Postmaster, Recovery } from "./postmaster.js";
@@ -24,10 +24,7 @@ export class ClosedStandby {
     signal: AbortSignal,
   ): Promise<CopyState | undefined> {
     const { account, paths, host } = this.here;
-    const hasSource =
-      receives ||
-      (await account.textOf(join(paths.data, "postgresql.auto.conf")))?.includes("primary_conninfo = ''") !==
-        true;
+    const hasSource = receives || !(await account.textOf(autoFile(paths)))?.includes("primary_conninfo = ''");
     // Its state, and the processor time that it has used.
     const [state, ...rest] = ofProcess(startup, "stat")
       .replace(/^.*\) /s, "")

@@ -126,7 +126,7 @@ export class Comparison {
     const [basis, atMs] = [JSON.stringify([written, items, needs, icu]), here.host.clock.nowMs()];
     if (this.looked?.basis === basis && atMs - this.looked.atMs < LOOK_AGAIN_MS) return [];
     const [own] = await ask<{ icu: string }>(`select ${ICU} as icu`);
-    const refusal = await checkSettings(here, signal).then(({ refusals }) => refusals[0], errorText);
+    const [refusal] = (await checkSettings(here, signal)).refusals;
     const lacks = [
       ...(await lacksOf(here, needs, signal)),
       ...(icu && icu !== own?.icu

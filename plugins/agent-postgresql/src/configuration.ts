@@ -1,6 +1,6 @@
 // The owner's configuration on one node, and how it differs from the primary's. `systole sync` copies nothing in the data directory, so a standby
 // takes the files there from the primary's profile. Nothing is merged.
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { dirname, join, relative } from "node:path";
 import { errorText } from "@systole/sdk";
 import { autoFile } from "./auto-conf.js";
@@ -34,8 +34,7 @@ export interface Configuration {
   readonly items: Settings;
 }
 
-export const digestOf = (text: string): string =>
-  createHash("sha256").update(text).digest("hex").slice(0, 12);
+export const digestOf = (text: string): string => hash("sha256", text).slice(0, 12);
 
 /** A file among the `earlier` items stays one, also if it sets nothing any more. */
 export async function readConfiguration(

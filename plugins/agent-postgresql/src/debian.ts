@@ -108,14 +108,10 @@ export function startCommand(paths: Paths): string {
 /** Starts the server as the machine did before it had Systole. */
 export async function startAlone(here: Installation, signal: AbortSignal): Promise<void> {
   const { account, paths } = here;
+  const [{ cluster, programs, config, log }, options] = [paths, { timeoutMs: UNIT_MS }];
   await provideSocketDirectory(here);
-  if (paths.cluster !== undefined && hasSystemd())
+  if (cluster !== undefined && hasSystemd())
     await account.systemctl(["start", "--", unitOfCluster(paths)], signal, UNIT_MS);
-  else if (paths.cluster !== undefined) await account.run(startWords(paths), signal, { timeoutMs: UNIT_MS });
-  else await runAsServer(here, startWords(paths), signal, { timeoutMs: UNIT_MS });
-}
-
-function startWords({ cluster, programs, config, log }: Paths): readonly string[] {
-  if (cluster !== undefined) return ["pg_ctlcluster", cluster, "start"];
-  return [join(programs, "pg_ctl"), "-D", config, "-l", log, "start"];
+  else if (cluster !== undefined) await account.run(["pg_ctlcluster", cluster, "start"], signal, options);
+  else await runAsServer(here, [join(programs, "pg_ctl"), "-D", config, "-l", log, "start"], signal, options);
 }

@@ -2,7 +2,7 @@
 //
 // Every base backup and every rewind leaves a `backup_label` with its own position and time, which the first start renames to `backup_label.old`. The
 // id of a copy is a digest of that label, so a restored backup is another copy, whichever tool has made it.
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { join } from "node:path";
 import { ifMissing } from "./account.js";
 import type { Installation, Paths } from "./installation.js";
@@ -84,10 +84,7 @@ async function labelOf({
     account.read(idFile(paths)),
   ]);
   const kept = /^[\da-f]{8}$/m.exec(written)?.[0];
-  const digest = createHash("sha256")
-    .update(label ?? "")
-    .digest("hex")
-    .slice(0, 8);
+  const digest = hash("sha256", label ?? "").slice(0, 8);
   const copyId = label === undefined ? (kept ?? digest) : digest;
   // After a power failure, a label that was just written may be empty.
   return { copyId, isUnfinished: kept !== copyId && (unused === "" || unused?.includes(OWN_LABEL) === true) };

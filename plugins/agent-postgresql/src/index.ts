@@ -1,7 +1,7 @@
 /** The resource agent `postgresql`. @packageDocumentation */
 import { AgentCatalogue, Clock, definePlugin, Logger, Processes, ResourceAgent } from "@systole/sdk";
 import { PARAMETERS } from "./installation.js";
-import { PostgresqlAgent } from "./postgresql-agent.js";
+import { postgresqlAgent } from "./postgresql-agent.js";
 
 const description = {
   title:
@@ -23,7 +23,7 @@ const plugin = definePlugin({
   register(host) {
     host.provide(ResourceAgent, "postgresql", {
       inject: [Processes, Logger, Clock],
-      create: (processes, log, clock) => new PostgresqlAgent({ processes, log, clock }),
+      create: (processes, log, clock) => postgresqlAgent({ processes, log, clock }),
     });
     host.provide(AgentCatalogue, "postgresql", { inject: [], create: () => catalogue });
   },

@@ -73,10 +73,6 @@ export function toPrimary(here: Installation, route: Route, more: Settings = {})
   });
 }
 
-function psql(connection: string, statement: string): readonly string[] {
-  return ["psql", "-XAtqw", "-d", connection, "-c", statement];
-}
-
 /** If clients have taken all connections, this uses one for replication, unless it `isOrdinary`. */
 export async function askPrimary(
   here: Installation,
@@ -86,7 +82,9 @@ export async function askPrimary(
   { timeoutMs = 60_000, isOrdinary = false } = {},
 ): Promise<string> {
   const ask = (more: Settings): Promise<string> =>
-    here.program(psql(toPrimary(here, route, more), statement), signal, { timeoutMs });
+    here.program(["psql", "-XAtqw", "-d", toPrimary(here, route, more), "-c", statement], signal, {
+      timeoutMs,
+    });
   await preparePassword(here);
   return ask({}).catch((error: unknown) =>
     isOrdinary ? Promise.reject(error) : ask({ replication: "database" }),

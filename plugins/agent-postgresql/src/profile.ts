@@ -1,7 +1,7 @@
 // The primary describes in a file of its data directory what another copy needs to take its place. Standbys read that when its digest changes.
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { errorText, pause, type CopyState } from "@systole/sdk";
+import { pause, type CopyState } from "@systole/sdk";
 import { checkSettings } from "./checks.js";
 import { Chore } from "./chore.js";
 import {
@@ -156,32 +156,16 @@ export class ProfileWriter {
     const [{ here, observer }, last] = [this.server, this.looked];
     const [basis, atMs] = [JSON.stringify([written, items, access, found]), here.host.clock.nowMs()];
     if (last?.basis === basis && last.refusal === undefined && atMs - last.atMs < LOOK_AGAIN_MS) return last;
-    const {
-      refusals: [refusal],
-      files: named,
-    } = await checkSettings(here, signal, this.server.asker(signal)).catch((error: unknown) => ({
-      refusals: [errorText(error)],
-      files: [],
-    }));
+    const { refusals, files: named } = await checkSettings(here, signal, this.server.asker(signal));
+    const [refusal] = refusals;
     const { dynamic_library_path: searchPath, archive_command: command = "" } = { ...written, ...items };
     const libraries = await Promise.all(found.libraries.map((name) => libraryPaths(here, name, searchPath)));
     const ofArchive = observer.last?.archives === true ? archivePaths(command) : [];
     // Each node may have a certificate of its own name.
-    const files = [
-      ...new Set([
-        ...named.filter((path) => path.endsWith(".so")),
-        ...libraries.flat(),
-        ...found.files,
-        ...ofArchive,
-      ]),
-    ];
+    const preloaded = named.filter((path) => path.endsWith(".so"));
+    const files = [...new Set([...preloaded, ...libraries.flat(), ...found.files, ...ofArchive])];
     const needs = await presentOf(here, { files, locales: found.locales }, signal);
-    return (this.looked = {
-      basis,
-      atMs,
-      needs,
-      refusal,
-      startFiles: refusal === undefined ? named : undefined,
-    });
+    const startFiles = refusal === undefined ? named : undefined;
+    return (this.looked = { basis, atMs, needs, refusal, startFiles });
   }
 }

@@ -1,5 +1,5 @@
 // The two roles that the agent needs in the database.
-import { createHash, createHmac, pbkdf2 } from "node:crypto";
+import { createHmac, hash, pbkdf2 } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { defineEvent, eventReporter } from "@systole/sdk";
@@ -110,11 +110,10 @@ export async function verifierOf({ account, paths }: Installation): Promise<stri
   const password = await account.secret(paths.passwordFile);
   const hmac = (key: string | Buffer, text: string): Buffer =>
     createHmac("sha256", key).update(text).digest();
-  const salt = createHash("sha256")
-    .update(await promisify(pbkdf2)(password, REPLICATION_ROLE, ITERATIONS, 32, "sha256"))
-    .digest()
-    .subarray(0, 16);
-  const salted = await promisify(pbkdf2)(password, salt, ITERATIONS, 32, "sha256");
-  const stored = createHash("sha256").update(hmac(salted, "Client Key")).digest("base64");
+  const derive = (salt: string | Buffer): Promise<Buffer> =>
+    promisify(pbkdf2)(password, salt, ITERATIONS, 32, "sha256");
+  const salt = hash("sha256", await derive(REPLICATION_ROLE), "buffer").subarray(0, 16);
+  const salted = await derive(salt);
+  const stored = hash("sha256", hmac(salted, "Client Key"), "base64");
   return `SCRAM-SHA-256$${ITERATIONS}:${salt.toString("base64")}$${stored}:${hmac(salted, "Server Key").toString("base64")}`;
 }

@@ -1,8 +1,7 @@
 // The server on this machine, and the changes of its role.
 import { join } from "node:path";
 import { type Confirmers, type CopySource, errorText, timeLimit, waitFor } from "@systole/sdk";
-import { isAlive } from "@systole/sdk/node";
-import { processAt } from "@systole/sdk/node";
+import { isAlive, processAt } from "@systole/sdk/node";
 import { accessSettings, prepareAccess } from "./access.js";
 import { confirmersIn, NOBODY, SILENCE, standbyNames, standbyRole, writeRole } from "./auto-conf.js";
 import { checkSettings } from "./checks.js";

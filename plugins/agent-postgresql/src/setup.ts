@@ -1,6 +1,6 @@
 // Takes a database into a cluster, and gives it back.
 import { dirname, join } from "node:path";
-import { advised, type Admission, errorText, type Release, type ServiceProposal } from "@systole/sdk";
+import { advised, type Admission, type Release, type ServiceProposal } from "@systole/sdk";
 import { everyProcess } from "@systole/sdk/node";
 import { removeAccess } from "./access.js";
 import { Account, isRoot, nameOfUser, ofProcess, userOf } from "./account.js";
@@ -146,10 +146,7 @@ export async function remarksOf(
 ): Promise<readonly string[]> {
   const [former, { config, user }] = [await kept(here, "data"), here.paths];
   return [
-    ...(await checkSettings(here, signal).then(
-      ({ warnings }) => warnings,
-      () => [],
-    )),
+    ...(await checkSettings(here, signal)).warnings,
     ...(await checkDatabases(here, askIn, signal).catch(() => [])),
     !(await canTakeFromBoot(here)) &&
       `a boot starts PostgreSQL without Systole, because the account ${user} may not change ${join(config, "start.conf")}; write manual into it`,
@@ -157,49 +154,36 @@ export async function remarksOf(
   ].filter((remark) => remark !== false);
 }
 
-export async function askForFacts(
+/** The facts of the primary, for a machine that joins and may not connect to it yet. */
+export async function brief(
   here: Installation,
   nodes: readonly string[],
   signal: AbortSignal,
-): Promise<PrimaryFacts> {
-  return factsOfPrimary(here, await routeTo(here, { addresses: nodes }, signal), signal);
+): Promise<string> {
+  return JSON.stringify(
+    await factsOfPrimary(here, await routeTo(here, { addresses: nodes }, signal), signal),
+  );
 }
 
-/** `briefing`: the facts of the primary, which admits only nodes. A 1.2 primary can be asked from here. */
 export async function admit(
   here: Installation,
-  nodes: readonly string[],
   briefing: string | undefined,
   signal: AbortSignal,
 ): Promise<Admission> {
-  const { data, work } = here.paths;
-  const hadWork = await here.account.exists(work);
-  try {
-    // The copy makes the same checks later, so a primary that cannot be asked now refuses nothing.
-    const primary =
-      briefing === undefined
-        ? await askForFacts(here, nodes, signal).catch(errorText)
-        : (JSON.parse(briefing) as PrimaryFacts);
-    const warnings =
-      typeof primary === "string"
-        ? [`the primary cannot be asked yet, so the copy may have to wait: ${primary}`]
-        : await compare(here, primary, signal);
-    const isWorthAsking = (await identityOf(here)) !== undefined && (await isUsed(here, signal));
-    // The copy replaces files among the data, and a machine without a database has none.
-    const unsafeFiles =
-      here.paths.config === data ? undefined : await whyExposed(here, signal).catch(() => undefined);
-    return {
-      warnings,
-      ...(isWorthAsking && { usedData: `the database in ${data}` }),
-      ...(unsafeFiles && { unsafeFiles }),
-    };
-  } finally {
-    if (!hadWork)
-      await here.account
-        .remove(join(work, "pgpass"))
-        .then(() => here.account.withdrawDirectory(work))
-        .catch(() => undefined);
-  }
+  const { data, config } = here.paths;
+  // The copy makes the same checks later, so a primary that cannot be asked now refuses nothing.
+  const warnings =
+    briefing === undefined
+      ? ["the primary cannot be asked yet, so the copy may have to wait"]
+      : await compare(here, JSON.parse(briefing) as PrimaryFacts, signal);
+  const isWorthAsking = (await identityOf(here)) !== undefined && (await isUsed(here, signal));
+  // The copy replaces files among the data, and a machine without a database has none.
+  const unsafeFiles = config === data ? undefined : await whyExposed(here, signal).catch(() => undefined);
+  return {
+    warnings,
+    ...(isWorthAsking && { usedData: `the database in ${data}` }),
+    ...(unsafeFiles && { unsafeFiles }),
+  };
 }
 
 export async function release(

@@ -13,7 +13,6 @@ import { loadCopies, type Postmaster } from "./postmaster.js";
 import { ProfileWriter } from "./profile.js";
 import { admitRewind, keepRoles, verifierOf } from "./roles.js";
 import type { Server } from "./server.js";
-import type { Ask } from "./session.js";
 import {
   preparedAddresses,
   preparePassword,
@@ -89,10 +88,8 @@ export class Upkeep {
           reason: stall.unreachable,
           trouble: slotTrouble,
         };
-    return {
-      ...Object.fromEntries(Object.entries(found).filter(([, value]) => value !== undefined)),
-      ...(pid === this.unreachable && { mustRestart: true }),
-    };
+    const known = Object.entries(found).filter(([, value]) => value !== undefined);
+    return { ...Object.fromEntries(known), ...(pid === this.unreachable && { mustRestart: true }) };
   }
 
   /** See `CopyState.settings`. */
@@ -159,23 +156,15 @@ export class Upkeep {
       await keepRoles(here, server.asker(signal), this.password.verifier);
   }
 
-  /** From then on it gives notice to the standbys, which includes the state of the archive. */
-  private async asPrimary(signal: AbortSignal): Promise<ProfileWriter> {
-    const { server, archive } = this;
-    this.stall.forget();
-    const profile = (this.profile ??= new ProfileWriter(server));
-    this.comparison = undefined;
-    if (server.observer.last?.archives)
-      await archive.tend((await server.asker(signal)<Archiver>(ARCHIVER))[0] as Archiver);
-    else archive.forget();
-    return profile;
-  }
-
   private async ofPrimary(others: readonly string[], signal: AbortSignal): Promise<void> {
-    const { server } = this;
+    const { server, archive } = this;
     const [{ here }, ask] = [server, server.asker(signal)];
-    const { followers, hasFailoverSlots } = server.observer.last ?? {};
-    const profile = await this.asPrimary(signal);
+    const { followers, hasFailoverSlots, archives } = server.observer.last ?? {};
+    const profile = (this.profile ??= new ProfileWriter(server));
+    this.stall.forget();
+    this.comparison = undefined;
+    if (archives) await archive.tend((await ask<Archiver>(ARCHIVER))[0] as Archiver);
+    else archive.forget();
     await keepSlots(here, ask, others.map(slotOf));
     await advanceToStandbys(ask);
     await server.keepRole(signal);
@@ -215,12 +204,9 @@ export class Upkeep {
     if (digest) void this.comparison?.refresh(digest);
     // Without a primary it keeps what it has.
     await keepSlots(server.here, ask, archives && unarchived !== "" ? [ARCHIVE_SLOT] : []);
-    if (unarchived) await this.keepUnarchived(ask, Number(unarchived));
-  }
-
-  private async keepUnarchived(ask: Ask, position: number): Promise<void> {
-    await this.archive.noteUnarchived(position);
-    await advanceSlot(ask, ARCHIVE_SLOT, position);
+    if (!unarchived) return;
+    await archive.noteUnarchived(Number(unarchived));
+    await advanceSlot(ask, ARCHIVE_SLOT, Number(unarchived));
   }
 
   private async noteSettings(postmaster: Postmaster, signal: AbortSignal): Promise<void> {
@@ -239,8 +225,7 @@ export class Upkeep {
     const [{ here }, ask] = [this.server, this.server.asker(signal)];
     const [row] = await ask<{ listens: string; written: string | null }>(ADDRESSES, [serverFile(here.paths)]);
     const lacks = uncovered(row?.listens ?? "*", here.network.toListenOn()).length > 0;
-    const mayRestart =
-      lacks && (await checkSettings(here, signal, ask).catch(() => undefined))?.refusals.length === 0;
+    const mayRestart = lacks && (await checkSettings(here, signal, ask)).refusals.length === 0;
     this.unreachable = mayRestart ? pid : undefined;
     const written =
       row?.written ?? ((await here.account.exists(openDefaultFile(here.paths))) ? "*" : "localhost");

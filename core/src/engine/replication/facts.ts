@@ -274,3 +274,6 @@ export function drainStep({ copy }: Facts, memory: Memory): ReplicaStep | undefi
 export function isEstablished(note: Note): note is Note & { readonly syncSet: SyncSet } {
   return isSameBallot(note.syncSet, note.ballot);
 }
+
+/** Whether a node of release 1.2 has sent the report. */
+export const isOfEarlierRelease = ({ sourceAddresses }: Report): boolean => sourceAddresses === undefined;

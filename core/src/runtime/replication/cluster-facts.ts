@@ -2,7 +2,7 @@
 // shared settings are values in the cluster record.
 import type { ClusterView } from "../../engine/index.js";
 import { isMaintainedOn } from "../../engine/record/maintained.js";
-import type { Facts, Peer, Report } from "../../engine/replication/facts.js";
+import { type Facts, isOfEarlierRelease, type Peer, type Report } from "../../engine/replication/facts.js";
 import { scoreOf } from "../../engine/replication/fitness.js";
 import {
   readLedger,
@@ -101,9 +101,7 @@ export class ClusterFacts {
       this.virtual = { model, addresses: virtualAddressesOf(this.resource, this.scoreName, model) };
     const addressesOf = (name: string): readonly string[] =>
       model.nodeAddresses?.[name]?.length ? model.nodeAddresses[name] : [name];
-    const isEarlier = peers.some(
-      ({ report }) => report !== undefined && report.sourceAddresses === undefined,
-    );
+    const isEarlier = peers.some(({ report }) => report !== undefined && isOfEarlierRelease(report));
     const isKnown = isEarlier || peers.every(({ report, isAlive }) => report !== undefined || !isAlive);
     return {
       own: addressesOf(self),

@@ -1,6 +1,12 @@
 // The settings of a replicated resource have one writer, the leader of the sync set. While it serves, it publishes them in the cluster record, with a
 // number. Every other copy takes them, also before it stands for election, and reports that number. A switchover waits for it.
-import { dataOf, type Facts, heardPeers, type Report } from "../../engine/replication/facts.js";
+import {
+  dataOf,
+  type Facts,
+  heardPeers,
+  isOfEarlierRelease,
+  type Report,
+} from "../../engine/replication/facts.js";
 import type { PublishedSettings } from "../../engine/replication/read.js";
 import { type CopySettings, errorText } from "../../ports/index.js";
 
@@ -110,8 +116,6 @@ export class SharedSettings {
     return true;
   }
 }
-
-const isOfEarlierRelease = ({ sourceAddresses }: Report): boolean => sourceAddresses === undefined;
 
 function changedNames(one: CopySettings, other: CopySettings): readonly string[] {
   return Object.keys({ ...one, ...other }).filter((name) => one[name] !== other[name]);
