@@ -1,6 +1,8 @@
 // Which package may import which: the table of docs/architecture.md as rules.
 /** @type {import('dependency-cruiser').IConfiguration} */
 const test = "\\.test\\.ts$";
+/** The bundled plugins that are built on `@systole/daemon/internal`. */
+const WITH_INTERNALS = "drill|explain|history|reachability|report|simulate|sync|web|wire";
 /** The folders of daemon/src/node. Each imports only those before it, so none is in a cycle. */
 const ROOMS = [
   "problems",
@@ -10,6 +12,7 @@ const ROOMS = [
   "status",
   "control",
   "peers",
+  "service-files",
   "reconfigure",
   "heartbeat",
   "host",
@@ -47,8 +50,12 @@ module.exports = {
       comment: "The other exceptions write new text, or read other files.",
       severity: "error",
       from: {
-        path: "^daemon/src/",
-        pathNot: [test, "/testkit/", "/(systole-yaml/(reader|editor)|kit/yaml-text|web/web-config)\\.ts$"],
+        path: `^(daemon|plugins/(${WITH_INTERNALS}))/src/`,
+        pathNot: [
+          test,
+          "/testkit/",
+          "/(systole-yaml/(reader|editor)|kit/yaml-text|web/src/web-config)\\.ts$",
+        ],
       },
       to: { path: "(^|node_modules/)yaml(/|$)" },
     },
@@ -91,7 +98,7 @@ module.exports = {
     {
       name: "the-list-sees-features-by-their-index",
       severity: "error",
-      from: { path: "^daemon/src/(cli|daemon|features|help|main)\\.ts$" },
+      from: { path: "^daemon/src/(cli|daemon|help|host-plugins|program|run-daemon)\\.ts$" },
       to: { path: "^daemon/src/features/", pathNot: "/index\\.ts$" },
     },
     {
@@ -101,10 +108,10 @@ module.exports = {
       to: { path: "^daemon/src/features/", pathNot: "^daemon/src/features/$1/", circular: true },
     },
     {
-      name: "the-daemon-knows-plugins-only-as-plugins",
+      name: "the-daemon-imports-no-plugin",
       severity: "error",
-      from: { path: "^daemon/src/", pathNot: `^daemon/src/(node/plugins/load-plugins|testkit/)|${test}` },
-      to: { path: "^plugins/agent-(nginx|haproxy)/" },
+      from: { path: "^daemon/src/", pathNot: `/testkit/|${test}` },
+      to: { path: "^(plugins|program)/" },
     },
     {
       name: "no-cycles",
@@ -188,9 +195,9 @@ module.exports = {
       severity: "error",
       from: {
         path: "^sdk/src",
-        pathNot: `^sdk/src/(functions/(node|settings|function-protocol)|node/.+|daemon/.+|testing/fuzz-targets)\\.ts$|${test}`,
+        pathNot: `^sdk/src/(functions/(node|settings|function-protocol)|node/.+|daemon/.+|internal/.+|testkit/test-contract|testing/(fuzz-targets|first-names))\\.ts$|${test}`,
       },
-      to: { pathNot: "^(sdk/src|core/(src|dist)/(ports|http|host/virtual-clock))" },
+      to: { pathNot: "^(sdk/src|core/(src|dist)/(ports|http|host/virtual-clock|runtime/plugin-alone))" },
     },
     {
       name: "the-witness-sees-the-sdk-only",
@@ -215,14 +222,20 @@ module.exports = {
     {
       name: "plugins-see-the-sdk-only",
       severity: "error",
-      from: { path: "^plugins/([^/]+)/src", pathNot: test },
-      to: { path: "^(core|daemon|test|examples)/" },
+      from: { path: "^plugins/([^/]+)/src", pathNot: [test, `^plugins/(${WITH_INTERNALS})/`] },
+      to: { path: "^(core|sim|daemon|program|test|examples)/" },
     },
     {
-      name: "plugins-do-not-see-each-other",
+      name: "bundled-plugins-see-the-daemon-by-internal",
       severity: "error",
-      from: { path: "^plugins/([^/]+)/src" },
-      to: { path: "^plugins/", pathNot: "^plugins/$1/" },
+      from: { path: `^plugins/(${WITH_INTERNALS})/src`, pathNot: [test, "/testing/fixtures"] },
+      to: { path: "^(daemon|program|test|examples)/", pathNot: "^daemon/src/(internal/|index\\.ts$)" },
+    },
+    {
+      name: "plugins-see-each-other-by-token",
+      severity: "error",
+      from: { path: "^plugins/([^/]+)/src", pathNot: test },
+      to: { path: "^plugins/", pathNot: "^plugins/($1/|[^/]+/src/port\\.ts$)" },
     },
     {
       name: "the-simulator-sees-the-core-and-the-witness-only",
@@ -236,13 +249,13 @@ module.exports = {
     {
       name: "the-simulator-is-seen-by-its-entry",
       severity: "error",
-      from: { path: "^(daemon|examples)/", pathNot: test },
+      from: { path: "^(daemon|plugins|examples)/", pathNot: test },
       to: { path: "^sim/", pathNot: "^sim/(src|dist)/index" },
     },
     {
       name: "daemon-uses-entry-points",
       severity: "error",
-      from: { path: "^daemon/src", pathNot: test },
+      from: { path: "^(daemon|plugins)/", pathNot: test },
       to: {
         path: "^core/(src|dist)/(message|engine|di)/",
         pathNot: "^core/(src|dist)/(message/index|di/parts)",
@@ -251,7 +264,7 @@ module.exports = {
     {
       name: "only-the-wire-tool-sees-the-codec",
       severity: "error",
-      from: { path: "^daemon/src", pathNot: `^daemon/src/(features/wire|testkit/fuzz-targets)|${test}` },
+      from: { path: "^(daemon|plugins)/", pathNot: `^plugins/wire/|${test}` },
       to: { path: "^core/(src|dist)/message/" },
     },
     {
@@ -264,7 +277,7 @@ module.exports = {
       name: "an-own-daemon-uses-entry-points",
       severity: "error",
       from: { path: "^examples/own-daemon/" },
-      to: { path: "^(core|plugins)/", pathNot: "^core/(src|dist)/(index|host/node)\\." },
+      to: { path: "^(core|daemon|plugins)/", pathNot: "/src/index\\.ts$" },
     },
   ],
   options: {

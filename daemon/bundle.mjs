@@ -14,7 +14,7 @@ const LIST = join(root, "daemon", OUT, "files.json");
 const EXTERNAL = [/^koffi$/, /^serialport$/, /^mqtt$/, /^@aws-sdk\//, /^@clack\//];
 
 const plugins = readdirSync(join(root, "plugins")).map((name) => join("plugins", name));
-const packages = ["core", "sdk", "sim", "witness", "daemon", ...plugins];
+const packages = ["core", "sdk", "sim", "witness", "daemon", "program", ...plugins];
 
 /** Where the bundle is written: a directory, and the place of each package in it. */
 const CHECKOUT = { directory: root, placeOf: (name) => name };
@@ -26,10 +26,10 @@ function placeOfFile(file, { placeOf }) {
   return path.startsWith(name + sep) ? join(placeOf(name), path.slice(name.length + 1)) : path;
 }
 
-/** The package whose `dist/bundle` receives a module, so that a stack trace still names the package. npm packages belong to the daemon. */
+/** The package whose `dist/bundle` receives a module, so that a stack trace still names the package. npm packages and the program belong to the daemon. */
 function packageOf(file) {
   const path = relative(root, file);
-  return packages.find((name) => path.startsWith(name + sep)) ?? "daemon";
+  return packages.find((name) => name !== "program" && path.startsWith(name + sep)) ?? "daemon";
 }
 
 /**
@@ -41,12 +41,12 @@ const PROGRAMS = [
     name: "run",
     // With CommonJS, Node.js can keep the compiled code: see run-bundled.ts.
     form: "cjs",
-    entry: "daemon/dist/daemon.js",
+    entry: "program/dist/daemon.js",
     groups: [{ name: "daemon", tags: ["$initial"] }],
   },
   {
     name: "main",
-    entry: "daemon/dist/main.js",
+    entry: "program/dist/main.js",
     groups: [
       { name: "commands", tags: ["$initial"], priority: 4 },
       { name: "ports", test: /\/core\/dist\/ports\//, priority: 3 },
@@ -63,8 +63,8 @@ const PROGRAMS = [
 const FUNCTIONS = [
   { name: "witness-workers", host: "workers", entry: "witness/dist/workers.js" },
   { name: "witness-lambda", host: "lambda", entry: "witness/dist/lambda-function.js" },
-  { name: "arbiter-workers", host: "workers", entry: "daemon/dist/features/arbiter/on-workers.js" },
-  { name: "arbiter-lambda", host: "lambda", entry: "daemon/dist/features/arbiter/on-lambda.js" },
+  { name: "arbiter-workers", host: "workers", entry: "program/dist/arbiter-on-workers.js" },
+  { name: "arbiter-lambda", host: "lambda", entry: "program/dist/arbiter-on-lambda.js" },
 ];
 
 /** What a host offers a function. The runtime of Lambda has the clients of AWS. */
@@ -93,11 +93,13 @@ const lazyBuiltIns = {
       : null,
 };
 
+const readsCommands = (file) =>
+  file.endsWith("/commands.js") && /^export const commands = /m.test(readFileSync(file, "utf8"));
+
 /** The daemon parses no command line. */
 const withoutCommands = {
   name: "without-commands",
-  load: (file) =>
-    /\/features\/[^/]+\/commands\.js$/.test(file) ? "export const commands = undefined;" : null,
+  load: (file) => (readsCommands(file) ? "export const commands = undefined;" : null),
 };
 
 /** Corrects `import.meta.url`, so that a module still finds the files next to it. The new path is known only when the bundle is written. */
@@ -152,8 +154,11 @@ async function write({ name, entry, groups, form = "esm" }, layout, inOrder) {
       ineffectiveChunkOptimization: false,
     },
     platform: "node",
-    // The daemon shares modules with the commands, but parses no command line.
-    treeshake: { moduleSideEffects: [{ test: /\/node_modules\/commander\//, sideEffects: false }] },
+    // No module of the daemon is imported for its effects, so a plugin loads only the modules of `internal` that it uses. The daemon shares modules
+    // with the commands, but parses no command line.
+    treeshake: {
+      moduleSideEffects: [{ test: /\/(node_modules\/commander|daemon\/dist)\//, sideEffects: false }],
+    },
     plugins: [
       ...(name === "run" ? [importThroughLoader, withoutCommands] : [linkDaemon, lazyBuiltIns]),
       keepModuleUrls(layout),

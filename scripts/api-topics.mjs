@@ -8,12 +8,12 @@ export const TOPICS = [
   {
     title: "Any plugin",
     first: ["definePlugin", "PluginDefinition", "PluginHost", "Provider", "Startable", "defineSubjects"],
-    files: /^(define-plugin|plugin|errors)$/,
+    files: /^(define-plugin|plugin|inject|schemas|errors|faults)$/,
   },
   {
     title: "A resource agent",
-    first: ["defineAgent", "BasicAgent", "ResourceSpec", "ResourceState"],
-    files: /^(resource-agent|agent-program|proxy-agent|notes)/,
+    first: ["BasicAgent", "ResourceSpec", "ResourceState"],
+    files: /^(define-agent|resource-agent|agent-program|proxy-agent|notes)/,
   },
   { title: "An agent with supervision", first: ["SupervisionCapability"] },
   { title: "An agent with files", first: ["FilesCapability", "ServiceNeeds"] },
@@ -75,8 +75,7 @@ export const TOPICS = [
   {
     title: "A function in a cloud",
     first: ["serve", "ServeOptions", "listen"],
-    files:
-      /^(serve$|node$|settings$|function-|plugin-hosting|signed-|call-format|frame-exchange|lambda-events)/,
+    files: /^(serve$|node$|settings$|function-|signed-|call-format|frame-exchange|lambda-events)/,
   },
   {
     title: "Code that uses the daemon",
@@ -85,8 +84,8 @@ export const TOPICS = [
   },
   {
     title: "Tests",
-    first: ["runSubjects", "contractFor", "TestHost", "VirtualClock"],
-    files: /^(contract|expectations|memory-|test-host|(real|virtual)-clock)/,
+    first: ["testContract", "ContractOptions", "contractFor", "TestHost", "VirtualClock"],
+    files: /^(contract|expectations|memory-|test-|(real|virtual)-clock)/,
   },
   { title: "Helpers", first: [], files: /./ },
 ];

@@ -90,6 +90,21 @@ function sectionOf({ title, first }, declarations) {
   return [`## ${title}`, ...blocksOf(leading), ...heading, ...rest];
 }
 
+/** The names that most authors need, each with an example that the compiler has checked. */
+function firstNames(declarations) {
+  const [, ...pieces] = readFileSync(`${root}sdk/src/testing/first-names.ts`, "utf8").split(
+    /^\/\/ (?=##|`)/m,
+  );
+  return pieces.map((piece) => {
+    const [sentence, ...code] = piece.trim().split("\n");
+    if (sentence.startsWith("##")) return `#${sentence}`;
+    const [, name] = sentence.split("`");
+    const { entry } = declarations.find((one) => one.name === name);
+    const from = entry === entries[0].name ? "" : ` Import it from \`${entry}\`.`;
+    return `${sentence}${from}\n\n\`\`\`ts\n${code.join("\n").replace(/^export (?!default)/, "")}\n\`\`\``;
+  });
+}
+
 function pageText() {
   const declarations = entries.flatMap(exportsOf);
   const rows = TOPICS.map(({ title, first }) => {
@@ -98,7 +113,12 @@ function pageText() {
   });
   const parts = [
     "# The public interface of @systole/sdk",
-    `Written by \`${COMMAND}\`; do not edit. Read the beginning of the first section, and of the one for your kind of plugin. A subject is what the contract tests need of a plugin.`,
+    `Written by \`${COMMAND}\`; do not edit.`,
+    "## Thirty names to begin with",
+    "Import them from `@systole/sdk`, unless an entry says otherwise. `host` is the first argument of `register`.",
+    ...firstNames(declarations),
+    "## All declarations",
+    "A subject is what the contract tests need of a plugin.",
     ["| to write | begin with |", "|---|---|", ...rows].join("\n"),
     ...TOPICS.flatMap((topic) =>
       sectionOf(

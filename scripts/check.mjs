@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { root, step } from "./tests/run.mjs";
 
-const IMPORTING = "core/src sdk/src witness/src sim/src plugins daemon/src test/src examples";
+const IMPORTING = "core/src sdk/src witness/src sim/src plugins daemon/src program/src test/src examples";
 /** The longest first, so that the short ones run beside it. */
 const CHECKS = new Map(
   Object.entries({

@@ -1,8 +1,8 @@
 // The man pages: commands from their declarations, keys from the schema, everything else from docs/. Needs a build.
 import { readFileSync } from "node:fs";
-import { makeProgram } from "../daemon/dist/cli.js";
 import { findKey } from "../daemon/dist/features/config/explain-key.js";
 import { everyKey } from "../daemon/dist/node/config/systole-yaml/schema-keys.js";
+import { allCommands } from "../daemon/dist/testkit/command-line.js";
 import { machine } from "../daemon/dist/testkit/real-machine.js";
 import { escaped, inline, sections, term, verbatim } from "./markdown-to-man.mjs";
 import { root } from "./package-tools.mjs";
@@ -18,16 +18,16 @@ function silentTerminal() {
 }
 
 /** What `--help` shows below the options of a command: examples and explanations. */
-function afterHelp(command, written) {
+function afterHelp(command) {
   written.text = "";
   command.outputHelp();
   return written.text.slice(command.helpInformation().length).trim();
 }
 
-function commandEntry(command, written) {
+function commandEntry(command) {
   const help = command.createHelp();
   const options = help.visibleOptions(command).filter(({ long }) => long !== "--help");
-  const after = afterHelp(command, written);
+  const after = afterHelp(command);
   return [
     `.SS ${code(help.commandUsage(command).replace(" [options]", options.length > 0 ? " [options]" : ""))}\n`,
     `${inline(help.commandDescription(command))}\n`,
@@ -46,13 +46,14 @@ function withSubcommands(command) {
   return [command, ...below.flatMap(withSubcommands)];
 }
 
+const { terminal, written } = silentTerminal();
+const program = await allCommands(terminal);
+
 function commandsPage() {
-  const { terminal, written } = silentTerminal();
-  const program = makeProgram(machine, terminal, () => undefined);
   const [, ...commands] = withSubcommands(program);
   const usage = ".SH SYNOPSIS\n\\fBsystole\\fR \\fIcommand\\fR [\\fIoptions\\fR]\n";
-  const general = `.SH DESCRIPTION\n${inline(program.description())}\n${verbatim(afterHelp(program, written))}`;
-  return `${usage}${general}.SH COMMANDS\n${commands.map((command) => commandEntry(command, written)).join("")}`;
+  const general = `.SH DESCRIPTION\n${inline(program.description())}\n${verbatim(afterHelp(program))}`;
+  return `${usage}${general}.SH COMMANDS\n${commands.map((command) => commandEntry(command)).join("")}`;
 }
 
 function everyKeyEntry() {

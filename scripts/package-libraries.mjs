@@ -14,8 +14,8 @@ async function main() {
   const directory = join(root, "build/libraries");
   rmSync(directory, { recursive: true, force: true });
   const plugins = readdirSync(join(root, "plugins"));
-  for (const name of ["sdk", "witness", "core", ...plugins]) {
-    const peers = plugins.includes(name) ? ["@systole/sdk"] : [];
+  for (const name of ["sdk", "witness", "core", "daemon", ...plugins]) {
+    const peers = plugins.includes(name) ? ["@systole/sdk", "@systole/daemon"] : [];
     const { fileName, bytes } = await libraryTarball(machine, `@systole/${name}`, peers);
     write(join(directory, fileName), bytes);
   }

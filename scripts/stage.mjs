@@ -26,6 +26,7 @@ const OWN = [
   "sim",
   "witness",
   "daemon",
+  "program",
   ...readdirSync(join(root, "plugins")).map((name) => `plugins/${name}`),
 ];
 
@@ -219,6 +220,8 @@ async function makeTree(version, forOthers) {
   // The other packages keep the version of the SDK: to npm, `^1.0.0` of a plugin does not allow 1.1.0-dev.
   const daemon = join(target, "node_modules/@systole/daemon");
   writeManifest(daemon, { ...manifestOf(daemon), version });
+  // A daemon of 1.2 that still runs starts the worker of an update by this path.
+  writeFileSync(join(daemon, "dist/main.js"), 'import "./bundle/main.js";\n');
   const { name, description, license, engines } = manifestOf(root);
   const manifest = {
     name,

@@ -25,7 +25,7 @@ export {
 export { SECRET_WORDS, secretsIn } from "./ports/masking.js";
 export { HANDOVER_WAIT_MS, type OperationView } from "./runtime/agent-operations.js";
 export { blueprintOf, type Blueprint, type EngineLife } from "./runtime/blueprint.js";
-export { HOST_SDK_VERSION, inspectComposition, isPlugin } from "./runtime/check-plugins.js";
+export { HOST_SDK_VERSION, inspectComposition, isPlugin, ofCluster } from "./runtime/check-plugins.js";
 export * from "./runtime/cluster-model.js";
 export { DELIVERY_LIMITS, DeliveryQueue, type Delivered, type Recipient } from "./runtime/delivery-queue.js";
 export type { NotifierQueue, QueuedEvent } from "./runtime/notifications.js";

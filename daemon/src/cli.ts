@@ -1,4 +1,4 @@
-// The command line of `systole`: the commands of the node itself, those of the features, and programs named `systole-COMMAND`.
+// The command line of `systole`: the commands of the node itself, those of the plugins, and programs named `systole-COMMAND`.
 import { Command, CommanderError } from "commander";
 
 import { addedHelp, adviceFor, shortHelp } from "./help.js";
@@ -8,18 +8,21 @@ import type { Machine, Installation } from "./kit/machine.js";
 import { haDir, insecure, ownName, runDir, stateDir, DEFAULT_HA_DIRECTORY } from "./kit/options.js";
 import { secretNames } from "./kit/secret-names.js";
 import { type Terminal, sanitize } from "./kit/terminal.js";
-import { Feature, Extensions } from "./node/feature.js";
 import type { ReapOptions } from "./node/host/leftover-addresses.js";
 
 import { errorText, errnoOf } from "@systole/core/errors";
 import type { RunOptions } from "./node/parts.js";
+import { offered } from "./kit/plugins.js";
+import { CommandLine } from "./node/ports.js";
 
 const EXAMPLE_COLUMNS = 32;
 
 function afterHelp(installation: Installation): string {
   const examples = [
     { run: "run the daemon in the foreground; SIGTERM stops it cleanly" },
-    ...installation.offered(Feature).map((one) => one.examples ?? {}),
+    ...offered(installation, CommandLine)
+      .values()
+      .map((one) => one.examples ?? {}),
   ];
   const lines = examples
     .flatMap(Object.entries)
@@ -37,9 +40,6 @@ Exit codes: 0 done · 1 not done, the reason is on stderr · 2 plan: something t
 
 /** Runs the daemon in this process. */
 export type StartDaemon = (options: RunOptions, terminal: Terminal) => Promise<number>;
-
-const onLinux: StartDaemon = async (options, terminal) =>
-  (await import("./daemon.js")).run(options, terminal);
 
 function nodeCommands(
   machine: Machine,
@@ -77,13 +77,12 @@ function nodeCommands(
     .action(async () => (await import("./linux/host-plugin.js")).hostPlugin(machine));
 }
 
-/** The declared commands. `done` receives the exit code. `first`: the first word of the command line; the daemon starts earlier without all others. */
+/** The commands of the node and of the port `CommandLine`. `done` receives the exit code. */
 export function makeProgram(
   machine: Machine,
   terminal: Terminal,
   done: (exitCode: number) => void,
-  first?: string,
-  startDaemon = onLinux,
+  startDaemon: StartDaemon,
 ): Command {
   class WithExitCode extends Command {
     override createCommand = (name?: string): Command => new WithExitCode(name);
@@ -106,26 +105,34 @@ export function makeProgram(
       getErrHasColors: () => terminal.err.hasColours,
     });
   nodeCommands(machine, program, terminal, startDaemon);
-  if (first !== "run")
-    for (const { commands } of machine.installation.offered(Feature)) commands?.(program, terminal, machine);
+  for (const { commands } of offered(machine.installation, CommandLine).values())
+    commands(program, terminal, machine);
   // Last, or each command would inherit it.
   return program.enablePositionalOptions();
 }
 
-/** Adds the commands of the plugins in systole.yaml, if this command line may concern one. Returns their summaries by name. */
+/** Whether the command line may concern a command of the port `Command`. */
+const needsPlugins = (program: Command, [first]: readonly string[]): boolean =>
+  first !== "--version" && (first === "completion" || !program.commands.some((one) => one.name() === first));
+
+/** Adds the commands of the port `Command` that the program has. */
+export async function addProgramCommands(
+  machine: Machine,
+  program: Command,
+  terminal: Terminal,
+): Promise<void> {
+  const { declareCommands } = await import("./plugin-commands.js");
+  for (const plugin of machine.installation.plugins) declareCommands(plugin, program, terminal, machine);
+}
+
+/** Adds the commands of the plugins in systole.yaml. Returns their summaries by name. */
 async function addConfiguredCommands(
   machine: Machine,
   program: Command,
   args: readonly string[],
   terminal: Terminal,
 ): Promise<readonly (readonly [string, string])[]> {
-  const [extensions] = machine.installation.offered(Extensions);
   const count = program.commands.length;
-  if (
-    extensions === undefined ||
-    (args[0] !== "completion" && program.commands.some((one) => one.name() === args[0]))
-  )
-    return [];
   const words = args.flatMap((word) => word.split(/(?<=^--ha-dir)=/));
   const haDirectory = words.find((_, at) => words[at - 1] === "--ha-dir") ?? DEFAULT_HA_DIRECTORY;
   if (!machine.files.blocking.exists(haDirectory)) return [];
@@ -140,11 +147,13 @@ async function addConfiguredCommands(
   );
   const failed = (reason: string): void =>
     void (args[0] !== "completion" && terminal.err.write(`warning: ${sanitize(reason)}\n`));
-  for (const { name, commands } of await extensions.imported(machine, haDirectory, failed))
+  const { importedPlugins } = await import("./node/plugins/configured-plugins.js");
+  const { declareCommands } = await import("./plugin-commands.js");
+  for (const one of await importedPlugins(machine, haDirectory, failed))
     try {
-      commands?.(program, terminal, machine);
+      declareCommands(one, program, terminal, machine);
     } catch (error) {
-      failed(`a command of the ${name} is declared wrongly: ${errorText(error)}`);
+      failed(`a command of the plugin ${one.plugin.name} is declared wrongly: ${errorText(error)}`);
     }
   return program.commands.slice(count).map((one) => [one.name(), one.description()]);
 }
@@ -163,12 +172,15 @@ export async function runCommandLine(
   machine: Machine,
   args: readonly string[],
   { out, err }: Terminal,
-  startDaemon?: StartDaemon,
+  startDaemon: StartDaemon,
 ): Promise<number> {
   const terminal = { out: secretNames(machine).output(out), err: secretNames(machine).output(err) };
   let exitCode: number = EXIT_CODES.ok;
-  const program = makeProgram(machine, terminal, (code) => (exitCode = code), args[0], startDaemon);
-  const added = await addConfiguredCommands(machine, program, args, terminal);
+  const program = makeProgram(machine, terminal, (code) => (exitCode = code), startDaemon);
+  if (needsPlugins(program, args)) await addProgramCommands(machine, program, terminal);
+  const added = needsPlugins(program, args)
+    ? await addConfiguredCommands(machine, program, args, terminal)
+    : [];
   const names = program.commands.map((command) => command.name());
   if (["", "help", "--help", "-h"].includes(args.join(" "))) {
     terminal[args.length === 0 ? "err" : "out"].write(

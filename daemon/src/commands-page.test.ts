@@ -1,11 +1,10 @@
 // docs/commands.md is made from the declarations of the commands. `npx vitest run commands-page --update` writes it.
 import type { Command, Option } from "commander";
 import { expect, it } from "vitest";
-import { makeProgram } from "./cli.js";
-import { machine } from "./testkit/real-machine.js";
 import { recordingTerminal } from "./testkit/recording-terminal.js";
+import { allCommands } from "./testkit/command-line.js";
 
-const program = makeProgram(machine, recordingTerminal(), () => undefined);
+const program = await allCommands(recordingTerminal());
 const help = program.createHelp();
 /** An option that so many commands have is described once. */
 const COMMON = 4;

@@ -1,11 +1,15 @@
-// The entry of the daemon: a node with all features, on Linux.
+// The daemon with these plugins, on Linux.
+import type { ProgramPlugins } from "./kit/machine.js";
 import type { Terminal } from "./kit/terminal.js";
 import { forDaemon, linuxHost } from "./linux/daemon-host.js";
 import { linuxMachine } from "./linux/machine.js";
 import type { RunOptions } from "./node/parts.js";
-import { runDaemon } from "./node/run.js";
-import { offersWith } from "./extensions/index.js";
+import { runNode } from "./node/run.js";
 
-export function run(options: RunOptions, terminal: Terminal): Promise<number> {
-  return runDaemon({ machine: forDaemon(linuxMachine(offersWith())), host: linuxHost() }, options, terminal);
+export function runOnLinux(
+  plugins: ProgramPlugins,
+  options: RunOptions,
+  terminal: Terminal,
+): Promise<number> {
+  return runNode({ machine: forDaemon(linuxMachine(plugins)), host: linuxHost() }, options, terminal);
 }

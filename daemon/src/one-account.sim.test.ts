@@ -2,8 +2,8 @@
 import { lengthOf, spansIn } from "@systole/core/spans";
 import type { SimulatedCluster } from "@systole/sim";
 import { expect, it } from "vitest";
-import { explain } from "./features/explain/explanation.js";
-import { MoveCounters } from "./features/web/move-counters.js";
+import { explain } from "../../plugins/explain/src/explanation.js";
+import { MoveCounters } from "../../plugins/web/src/move-counters.js";
 import { SimulatedJournals } from "./testkit/simulated-clusters.js";
 
 const TWO = "cluster alpha bravo, around nothing, deadtime 1s, keepalive 100ms, auto_failback off";

@@ -4,12 +4,16 @@ import {
   type BasicAgent,
   defineAgent,
   definePlugin,
+  fields,
   type OperationResult,
   ResourceAgent,
   type ResourceSpec,
   type ResourceState,
+  schemaOf,
+  SystoleError,
 } from "./index.js";
-import { contractFor, runContract, TestHost } from "./testkit/index.js";
+import { contractFor, runContract, testContract, TestHost } from "./testkit/index.js";
+import { secret } from "./node/index.js";
 
 const resource = { name: "lamp", args: [], parameters: {} };
 const { signal } = new AbortController();
@@ -58,3 +62,78 @@ it("completes a frozen object, and keeps what its author has written", async () 
     ["no bulb"],
   ]);
 });
+
+const throwing = (error: unknown) => {
+  const fail = (): never => {
+    throw error;
+  };
+  return defineAgent({ start: fail, stop: fail, status: fail });
+};
+
+it.each([
+  [new Error("no bulb"), "error"],
+  [Object.assign(new Error("too many files"), { code: "EMFILE" }), "unknown"],
+  [new SystoleError("PROCESS_SPAWN_FAILED", "there is no program lamp"), "not-here"],
+])("turns a throw into a result: %s", async (error, kind) => {
+  expect(await throwing(error).start(resource, signal)).toMatchObject({ ok: false, kind });
+});
+
+it("answers timeout for a throw after the signal has aborted", async () => {
+  const limit = new AbortController();
+  const start = async () => (limit.abort(), Promise.reject(new Error("ended")));
+  const agent = defineAgent({ start, stop: start, status: start });
+  expect(await agent.start(resource, limit.signal)).toMatchObject({ kind: "timeout" });
+});
+
+it("names the plugin, the method and the line, also of an agent that defineAgent has made", async () => {
+  const error = new TypeError("no bulb");
+  error.stack = `TypeError: no bulb
+    at open (node:internal/fs/promises:640:25)
+    at connect (/home/me/lamp/node_modules/redis/index.js:3:1)
+    at Lamp.light (file:///home/me/lamp/src/lamp.ts:16:5)`;
+  const plugin = definePlugin({
+    name: "agent-lamp",
+    runtimes: ["node"],
+    register: (host) => host.provide(ResourceAgent, "lamp", { useValue: throwing(error) }),
+  });
+  const host = await TestHost.boot(plugin);
+  expect((await host.get(ResourceAgent).stop(resource, signal)).reason).toBe(
+    "no bulb (in stop of the plugin agent-lamp, at /home/me/lamp/src/lamp.ts:16)",
+  );
+  await host.close();
+});
+
+it("parses parameters and secrets, and leaves a resource alone whose parameters are wrong", async () => {
+  const watts = schemaOf((written = "40") => {
+    if (Number(written) > 0) return Number(written);
+    throw new Error("write a number");
+  });
+  const agent = defineAgent({
+    parameters: fields({ watts, password: secret() }),
+    start: async ({ parameters }) => ({
+      ok: true,
+      state: "failed",
+      reason: `${parameters.watts + 1} ${await parameters.password.read()}`,
+    }),
+    stop: async () => ({ ok: true, state: "stopped" }),
+    status: async () => ({ ok: true, state: "stopped" }),
+  });
+  expect((await agent.start({ ...resource, parameters: { password: "x" } }, signal)).reason).toBe("41 x");
+  const inFile = { ...resource, parameterFiles: { password: "/nonexistent/password" } };
+  expect((await agent.start(inFile, signal)).reason).toContain("/nonexistent/password cannot be read");
+  const wrong = { ...inFile, parameters: { watts: "many", colour: "red" } };
+  expect(await agent.validate(wrong, signal)).toEqual([
+    "colour: there is no such key; use watts, password",
+    "watts: write a number",
+  ]);
+  expect(await agent.status(wrong, signal)).toMatchObject({ ok: false, kind: "unknown" });
+});
+
+await testContract(
+  it,
+  definePlugin({
+    name: "lamp",
+    runtimes: ["node"],
+    register: (host) => host.provide(ResourceAgent, "lamp", { useClass: Lamp }),
+  }),
+);

@@ -7,7 +7,7 @@ import {
 } from "@systole/core/ports";
 
 const MAX_KEY_CHARACTERS = 255;
-const MAX_VALUE_CHARACTERS = 4096;
+const MAX_VALUE_CHARACTERS = 32_768;
 const MISSING: VersionedValue = { value: undefined, version: 0 };
 
 export class MemoryClusterValues implements ClusterValues {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { Clock, Logger, named, Network, Store, SystoleError, token, type Token } from "../ports/index.js";
+import { Clock, Logger, named, Network, SystoleError, token, type Token } from "../ports/index.js";
 import { ServiceContainer } from "./container.js";
-import { inject, injectable, type ServiceClass, TsyringeTable } from "./tsyringe-table.js";
+import { TsyringeTable } from "./tsyringe-table.js";
 
 interface Part {
   readonly name: string;
@@ -109,7 +109,7 @@ describe("ServiceContainer", () => {
     expect(codeOf(() => container.freeze({}))).toMatch(/^PLUGIN_UNRESOLVED: a:one of p wants network/);
   });
 
-  it("names the provider that could not be created, even from within a class", () => {
+  it("names the provider that could not be created, also to one that needs it", () => {
     const container = new ServiceContainer(new TsyringeTable());
     container.provide("p", Clock, "broken", {
       inject: [],
@@ -117,7 +117,7 @@ describe("ServiceContainer", () => {
         throw new Error("no time");
       },
     });
-    container.provideClass("host", Logger, "host", ClockedService);
+    container.provide("host", Logger as Token<unknown>, "host", { inject: [Clock], create: () => ({}) });
     container.freeze({});
     expect(codeOf(() => container.resolve(Logger))).toBe(
       "PLUGIN_START_FAILED: clock:broken of plugin p could not be created: no time",
@@ -141,47 +141,5 @@ describe("ServiceContainer", () => {
     container.seal();
     expect(container.names(A)).toEqual(["two"]);
     expect(codeOf(() => container.resolve(A, "one"))).toMatch(/^PLUGIN_UNRESOLVED.*not made/);
-  });
-});
-
-@injectable()
-class ClockedService {
-  constructor(@inject(Clock.id) readonly clock: Clock) {}
-}
-
-@injectable()
-class ForgetfulService {
-  constructor(
-    @inject(Clock.id) readonly clock: Clock,
-    readonly store: Store,
-  ) {}
-}
-
-describe("services of the host that are classes", () => {
-  it("get their dependencies", () => {
-    const container = new ServiceContainer(new TsyringeTable());
-    container.provideValue("host", Clock, "host", clock);
-    container.provideClass("host", Logger, "host", ClockedService);
-    container.freeze({});
-    const service: unknown = container.resolve(Logger);
-    expect(service).toBeInstanceOf(ClockedService);
-    expect((service as ClockedService).clock).toBe(clock);
-    expect(container.resolve(Logger)).toBe(service);
-  });
-
-  it("are refused when a parameter has no @inject, instead of getting undefined", () => {
-    const container = new ServiceContainer(new TsyringeTable());
-    expect(() =>
-      container.provideClass("host", Logger, "host", ForgetfulService as unknown as ServiceClass),
-    ).toThrow(/Parameter 2 of the constructor of ForgetfulService/);
-  });
-
-  it("are included in the search for circular dependencies", () => {
-    const container = new ServiceContainer(new TsyringeTable());
-    container.provideClass("host", Logger, "host", ClockedService);
-    container.provide("p", Clock, "logged", { inject: [Logger], create: () => clock });
-    expect(codeOf(() => container.freeze({}))).toMatch(
-      /^PLUGIN_CYCLE.*logger:host → clock:logged → logger:host/,
-    );
   });
 });

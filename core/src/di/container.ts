@@ -1,6 +1,5 @@
 // The container for the services of one cluster. Typed by token; each name is registered once, and registration ends before anything starts.
 import { SystoleError, type Token, errorText } from "../ports/index.js";
-import { injectedTokens, type ServiceClass } from "./injected-tokens.js";
 import {
   choices,
   chooseProvider,
@@ -41,7 +40,7 @@ export class ServiceContainer {
   /** Keys of the existing services. */
   readonly #present = new Set<symbol>();
   #sealed = false;
-  /** The first failure of a `create`. tsyringe replaces an error from within a class by its own. */
+  /** The first failure of a `create`. Those that need this provider pass it on. */
   #failure: SystoleError | undefined;
   #choices: ServiceChoices | undefined;
 
@@ -62,12 +61,6 @@ export class ServiceContainer {
     this.#present.add(key);
   }
 
-  /** Registers a class of the host, see `ServiceClass`. */
-  provideClass(owner: string, token: Token<unknown>, name: string, service: ServiceClass): void {
-    const make = () => this.#services.construct(service);
-    this.#add({ token, name, owner, inject: injectedTokens(service), make });
-  }
-
   /**
    * Ends registration and decides which provider is injected for each port. Throws `PLUGIN_UNRESOLVED`, or `PLUGIN_CYCLE` with the circle as `a → b →
    * a`.
@@ -83,6 +76,11 @@ export class ServiceContainer {
   /** Ends creation: from now on only existing services are returned. */
   seal(): readonly MadeService[] {
     this.#sealed = true;
+    return this.made();
+  }
+
+  /** The services that it has created, each after those that it needs. */
+  made(): readonly MadeService[] {
     return [...this.#made];
   }
 
@@ -188,8 +186,6 @@ export interface ServiceTable {
   /** `make` is called for each `get`, and must always return the same service. */
   offer(key: symbol, make: () => unknown): void;
   get(key: symbol): unknown;
-  /** Creates an instance of a class of the host, with its dependencies. */
-  construct(service: ServiceClass): unknown;
 }
 
 /** The table for nodes in functions: a map, which keeps tsyringe out of the bundle. */
@@ -204,9 +200,5 @@ export class PlainTable implements ServiceTable {
     const make = this.makers.get(key);
     if (make === undefined) throw new TypeError(`nothing is offered as ${String(key)}`);
     return make();
-  }
-
-  construct(service: ServiceClass): unknown {
-    return new service(...(injectedTokens(service).map(({ id }) => this.get(id)) as never[]));
   }
 }

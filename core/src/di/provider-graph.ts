@@ -16,7 +16,8 @@ export type ServiceChoices = Readonly<Record<string, string>>;
 
 interface GraphProblem {
   readonly code: "PLUGIN_CYCLE" | "PLUGIN_UNRESOLVED";
-  readonly owner: string;
+  /** The provider that cannot be created. */
+  readonly node: ProviderNode | undefined;
   readonly message: string;
 }
 
@@ -74,7 +75,7 @@ export function graphProblems(
       else
         problems.push({
           code: "PLUGIN_UNRESOLVED",
-          owner: node.owner,
+          node,
           message: `${providerLabel(node)} of ${node.owner} wants ${token.port}, but ${choice.reason}.`,
         });
     }
@@ -84,7 +85,7 @@ export function graphProblems(
     const path = [...cycle, cycle[0]].flatMap((node) => (node ? [providerLabel(node)] : [])).join(" → ");
     problems.push({
       code: "PLUGIN_CYCLE",
-      owner: cycle[0]?.owner ?? "host",
+      node: cycle[0],
       message: `Providers need each other in a circle: ${path}. One of them has to do without.`,
     });
   }

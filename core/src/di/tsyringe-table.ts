@@ -1,12 +1,7 @@
 // The only file that uses tsyringe. The services of each cluster are in a child container of their own.
 import "reflect-metadata/lite"; // Must be imported before tsyringe, which needs the metadata functions of `Reflect`.
-import { container as root, type DependencyContainer, type InjectionToken } from "tsyringe";
+import { container as root, type DependencyContainer } from "tsyringe";
 import type { ServiceTable } from "./container.js";
-import type { ServiceClass } from "./injected-tokens.js";
-
-/** Decorators for services of the host that are classes. Import them from here instead of tsyringe. */
-export { inject, injectable } from "tsyringe";
-export type { ServiceClass } from "./injected-tokens.js";
 
 export class TsyringeTable implements ServiceTable {
   readonly #services: DependencyContainer = root.createChildContainer();
@@ -17,9 +12,5 @@ export class TsyringeTable implements ServiceTable {
 
   get(key: symbol): unknown {
     return this.#services.resolve(key);
-  }
-
-  construct(service: ServiceClass): unknown {
-    return this.#services.resolve(service as InjectionToken<object>);
   }
 }

@@ -139,6 +139,8 @@ export const Processes: Token<Processes> = token<Processes>("processes", 1);
  * A status message for a single node does not count within a quarter of keepalive after a ring.
  */
 export interface Pulse {
+  /** It rings every `keepaliveMs` at least, and the peers take over when it has not for `deadMs`. Absent: there is no cluster, as in a test. */
+  readonly timings?: { readonly keepaliveMs: number; readonly deadMs: number };
   /** Calls `listener` at each ring. The listener must return at once and must not throw. Returns a function that ends this. */
   onPulse(listener: () => void): () => void;
 }

@@ -11,6 +11,7 @@ export * from "./durations.js";
 export * from "./command-lines.js";
 export * from "./errors.js";
 export * from "./events.js";
+export * from "./faults.js";
 export * from "./fencing.js";
 export * from "./host-services.js";
 export * from "./json.js";

@@ -43,29 +43,13 @@ export interface Provider<Port, Tokens extends readonly Token<unknown>[]> {
   readonly create: (...services: Injected<Tokens>) => Port;
 }
 
-/** The host as a plugin sees it while it registers. */
-export interface PluginHost {
-  /**
-   * Offers an implementation of a port under a name, by which the configuration selects it. A second provider with the same port and name is an error
-   * (`PLUGIN_DUPLICATE`).
-   */
+/** Collects the providers of a plugin. `definePlugin` has made a factory of each. */
+export interface Registry {
   provide<Port, const Tokens extends readonly Token<unknown>[]>(
     port: Token<Port>,
     name: string,
     provider: Provider<Port, Tokens>,
   ): void;
-}
-
-export interface PluginDefinition<Schema extends StandardSchema | undefined = StandardSchema | undefined> {
-  /** A name as for an npm package, without scope, for example `transport-udp`. */
-  readonly name: string;
-  /** Version of the plugin, for people. */
-  readonly version?: string;
-  readonly runtimes: readonly RuntimeName[];
-  /** Any Standard Schema. Absent: the plugin has no configuration. */
-  readonly config?: Schema;
-  /** Declares the providers. Must be synchronous and do no I/O. `config` is the output of the schema. */
-  register(host: PluginHost, config: ConfigOf<Schema>): void;
 }
 
 /** A definition to which `definePlugin` has added the version of its SDK. */
@@ -77,7 +61,7 @@ export interface Plugin {
   readonly version?: string;
   readonly runtimes: readonly RuntimeName[];
   readonly config?: StandardSchema;
-  readonly register: (host: PluginHost, config: never) => void;
+  readonly register: (host: Registry, config: never) => void;
 }
 
 /**
@@ -112,4 +96,5 @@ export interface StandardIssue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
+/** The output of a schema. */
 export type ConfigOf<Schema> = Schema extends StandardSchema<infer Output> ? Output : undefined;

@@ -8,7 +8,7 @@ import {
   token,
   Transport,
   type Plugin,
-  type PluginHost,
+  type Registry,
   type StandardSchema,
   type Token,
 } from "../ports/index.js";
@@ -20,7 +20,7 @@ import { composePlugins } from "./compose-node.js";
 const clock: Clock = { nowMs: () => 0, wallMs: () => 0, wakeAt: () => () => undefined };
 const logger = new RecordedLog();
 
-type Register = (host: PluginHost, config: never) => void;
+type Register = (host: Registry, config: never) => void;
 
 function plugin(name: string, register: Register, rest: Partial<Plugin> = {}): Plugin {
   return { kind: "systole.plugin", sdk: "1.0.0", name, runtimes: ["node"], register, ...rest };
@@ -153,7 +153,7 @@ describe("checkPlugins", () => {
   });
 
   it("refuses a `provide` after `register` has returned", async () => {
-    let kept: PluginHost | undefined;
+    let kept: Registry | undefined;
     await checkPlugins(composition([plugin("keeper", (host) => void (kept = host))]));
     expect(() => kept?.provide(Network, "late", { inject: [], create: () => ({}) as Network })).toThrow(
       /after register has returned/,

@@ -1,13 +1,12 @@
 // Finds all problems of a composition without creating anything. `systole check` does only this, and every start begins with it.
 import type { AnyProvider } from "../di/container.js";
-import { injectedTokens } from "../di/injected-tokens.js";
 import { choices, chooseProvider, graphProblems, type ProviderNode } from "../di/provider-graph.js";
 import * as ports from "../ports/index.js";
 import {
   Clock,
   SystoleError,
   type Plugin,
-  type PluginHost,
+  type Registry,
   type RuntimeName,
   type StandardIssue,
   type Token,
@@ -15,6 +14,7 @@ import {
 import {
   HOST,
   hostServiceName,
+  throwProblems,
   type Composition,
   type HostService,
   type PluginProblem,
@@ -38,8 +38,8 @@ export async function inspectComposition(composition: Composition): Promise<Insp
   const identified = identify(composition);
   const registered = await register(identified.accepted);
   const host = hostNodes(composition.hostServices);
-  const found = [identified, registered, host].flatMap((stage) => stage.problems);
-  const wanting = providerProblems([...host.nodes, ...ofCluster(registered.declarations)], composition);
+  const found = [identified, registered].flatMap((stage) => stage.problems);
+  const wanting = providerProblems([...host, ...ofCluster(registered.declarations)], composition);
   return {
     problems: [...found, ...wanting.map(suspecting(found.map((problem) => problem.plugin)))],
     declarations: registered.declarations,
@@ -47,7 +47,9 @@ export async function inspectComposition(composition: Composition): Promise<Insp
 }
 
 /** Without the providers that only a daemon creates: those of `@systole/sdk/daemon`, and a plugin's own ones that need its services. */
-export function ofCluster(declarations: readonly Declaration[]): readonly Declaration[] {
+export function ofCluster<One extends Pick<Declaration, "token" | "inject">>(
+  declarations: readonly One[],
+): readonly One[] {
   const found = new Set<string>();
   const isOfDaemon = ({ port }: Token<unknown>): boolean => port.startsWith("daemon/") || found.has(port);
   for (let before = -1; before < found.size;) {
@@ -97,30 +99,27 @@ async function register(entries: readonly Given[]): Promise<Inspection> {
   };
 }
 
-function hostNodes(services: readonly HostService[]): {
-  readonly nodes: readonly ProviderNode[];
-  readonly problems: readonly PluginProblem[];
-} {
-  const problems: PluginProblem[] = [];
-  const nodes = services.map((offer): ProviderNode => {
-    const node = { token: offer.token, name: hostServiceName(offer), owner: HOST, inject: [] };
-    if (!("service" in offer)) return node;
-    try {
-      return { ...node, inject: injectedTokens(offer.service) };
-    } catch (thrown) {
-      problems.push({ code: "PLUGIN_REGISTER_FAILED", plugin: HOST, message: reasonOf(thrown) });
-      return node;
-    }
-  });
-  return { nodes, problems };
+export function hostNodes(services: readonly HostService[]): readonly ProviderNode[] {
+  return services.map((offer) => ({
+    token: offer.token,
+    name: hostServiceName(offer),
+    owner: HOST,
+    inject: [],
+  }));
+}
+
+/** Validates the configuration of one plugin, and lets it register. Throws its problems. */
+export async function declarationsOf(entry: Given): Promise<readonly Declaration[]> {
+  const { declarations, problems } = await register([entry]);
+  throwProblems([...problems, ...duplicateProblems(declarations)]);
+  return declarations;
 }
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 
 /** True for a result of `definePlugin`, even if it comes from another copy of the SDK. */
 export function isPlugin(candidate: unknown): candidate is Plugin {
-  if (typeof candidate !== "object" || candidate === null) return false;
-  const plugin = candidate as Partial<Record<keyof Plugin, unknown>>;
+  const plugin = Object(candidate) as Partial<Record<keyof Plugin, unknown>>;
   return (
     plugin.kind === "systole.plugin" &&
     typeof plugin.sdk === "string" &&
@@ -254,7 +253,7 @@ function declare(plugin: Plugin, config: unknown): Inspection {
   const failed = (message: string) =>
     problems.push({ code: "PLUGIN_REGISTER_FAILED", plugin: plugin.name, message });
   let open = true;
-  const host: PluginHost = {
+  const host: Registry = {
     provide(token: Token<unknown>, name: string, provider: AnyProvider) {
       if (!open)
         throw new SystoleError(
@@ -268,10 +267,7 @@ function declare(plugin: Plugin, config: unknown): Inspection {
     },
   };
   try {
-    const returned: unknown = (plugin.register as (host: PluginHost, config: unknown) => unknown)(
-      host,
-      config,
-    );
+    const returned: unknown = (plugin.register as (host: Registry, config: unknown) => unknown)(host, config);
     if (isThenable(returned)) {
       returned.then(undefined, () => undefined);
       failed(`register of ${plugin.name} returns a promise. It only declares: open things in start.`);
@@ -321,9 +317,9 @@ function providerProblems(
   return [
     ...contractProblems(nodes, contracts),
     ...duplicateProblems(native),
-    ...graphProblems(native, composition.services).map(({ code, owner, message }) => ({
+    ...graphProblems(native, composition.services).map(({ code, node, message }) => ({
       code,
-      plugin: owner,
+      plugin: node?.owner ?? HOST,
       message,
     })),
     ...requiredPorts(composition).flatMap((required) => requiredProblems(required, native, composition)),

@@ -86,12 +86,17 @@ export async function composeNode(
   plugins: readonly Plugin[],
   host: ClusterHost,
 ): Promise<ComposedNode> {
+  if ((model.providers.authenticator ?? model.providers.sealer) === undefined)
+    throw new SystoleError(
+      "PLUGIN_UNRESOLVED",
+      "The node has neither an authenticator nor a sealer, so no peer would accept its packets. Add a plugin such as auth-sealed, and name it under `providers`.",
+    );
   const services: NodeServices = {
     access: new CompanionAccess(host.logger),
     confirmations: new ConfirmationDesk(),
     log: new PluginLog(host.logger, model),
     problems: new ReportedProblems(host.clock),
-    pulse: new EnginePulse(host, model.timings.keepaliveMs),
+    pulse: new EnginePulse(host, model.timings),
   };
   const offered = pluginServices(host, services);
   const { clock, onLateMedium } = host;

@@ -50,11 +50,8 @@ function registerAll(
   declarations: readonly Declaration[],
 ): ServiceContainer {
   const container = new ServiceContainer(table);
-  for (const offer of composition.hostServices) {
-    const name = hostServiceName(offer);
-    if ("service" in offer) container.provideClass(HOST, offer.token, name, offer.service);
-    else container.provideValue(HOST, offer.token, name, offer.value);
-  }
+  for (const offer of composition.hostServices)
+    container.provideValue(HOST, offer.token, hostServiceName(offer), offer.value);
   for (const { owner, token, name, provider } of ofCluster(declarations))
     container.provide(owner, token, name, provider);
   container.freeze(composition.services);
@@ -64,7 +61,8 @@ function registerAll(
 /** `start` and `stop` of an agent concern a resource, not the agent itself. */
 const STARTS_SOMETHING_ELSE: ReadonlySet<string> = new Set([ResourceAgent.port]);
 
-function lifecycleParts(made: readonly MadeService[]): readonly LifecyclePart[] {
+/** The services that must be started and stopped. */
+export function lifecycleParts(made: readonly MadeService[]): readonly LifecyclePart[] {
   return made.flatMap(({ token, name, owner, instance }) =>
     !STARTS_SOMETHING_ELSE.has(token.port) && isStartable(instance)
       ? [{ plugin: owner, port: token.port, name, part: instance }]
@@ -72,8 +70,8 @@ function lifecycleParts(made: readonly MadeService[]): readonly LifecyclePart[] 
   );
 }
 
-function isStartable(instance: unknown): instance is Startable {
-  const { start, stop } = instance as Partial<Record<keyof Startable, unknown>>;
+export function isStartable(instance: unknown): instance is Startable {
+  const { start, stop } = Object(instance) as Partial<Record<keyof Startable, unknown>>;
   return typeof start === "function" && typeof stop === "function";
 }
 

@@ -1,5 +1,4 @@
 // The input of a composition (plugins with their configuration, services of the host, required ports), and the problems that can be found in it.
-import type { ServiceClass } from "../di/injected-tokens.js";
 import type { ServiceChoices } from "../di/provider-graph.js";
 import { SystoleError, type ErrorCode, type Plugin, type RuntimeName, type Token } from "../ports/index.js";
 
@@ -8,13 +7,13 @@ export interface PluginEntry {
   readonly with?: unknown;
 }
 
-/**
- * A service of the host: a value, which the host itself starts and stops, or a class with `@inject(Port.id)` on every parameter, which is treated
- * like a plugin's provider. The default name is `host`.
- */
-export type HostService =
-  | { readonly token: Token<unknown>; readonly name?: string; readonly value: unknown }
-  | { readonly token: Token<unknown>; readonly name?: string; readonly service: ServiceClass };
+/** A service that the host itself starts and stops. */
+export interface HostService {
+  readonly token: Token<unknown>;
+  /** Default: `host`. */
+  readonly name?: string;
+  readonly value: unknown;
+}
 
 /** Providers that must be created. Without `names`: the one that would be injected. */
 export interface RequiredPort {

@@ -8,7 +8,7 @@ it("the pulse rings for every listener, even if one throws, until they unsubscri
   let observed = 0;
   const pulse = new EnginePulse(
     { clock: new VirtualClock(), logger, observer: { pulsed: () => (observed += 1) } },
-    1000,
+    { keepaliveMs: 1000, deadMs: 30_000 },
   );
   const heard: string[] = [];
   pulse.onPulse(() => {
@@ -32,7 +32,7 @@ it("the pulse rings four times per keepalive, however many nodes are answered", 
   let rings = 0;
   const pulse = new EnginePulse(
     { clock, logger: new RecordedLog(), observer: { pulsed: () => (rings += 1) } },
-    1000,
+    { keepaliveMs: 1000, deadMs: 30_000 },
   );
   for (let node = 0; node < 100; node += 1) {
     pulse.ring(`node${node}`);

@@ -193,13 +193,13 @@ export class EnginePulse implements Pulse {
 
   constructor(
     private readonly host: Pick<ClusterHost, "clock" | "logger" | "observer">,
-    private readonly keepaliveMs: number,
+    readonly timings: NonNullable<Pulse["timings"]>,
   ) {}
 
   /** A status message was sent, to all nodes or `to` one. A ring wakes the guard, so the number of rings must not grow with that of nodes. */
   ring(to?: string): void {
     const nowMs = this.host.clock.nowMs();
-    if (to !== undefined && nowMs - this.rungAtMs < this.keepaliveMs / RINGS_PER_KEEPALIVE) return;
+    if (to !== undefined && nowMs - this.rungAtMs < this.timings.keepaliveMs / RINGS_PER_KEEPALIVE) return;
     this.rungAtMs = nowMs;
     this.host.observer?.pulsed?.();
     for (const reason of tell(this.listeners)) this.host.logger.error("pulse.listener-failed", { reason });

@@ -7,9 +7,10 @@ import type { ServerOptions, Server as TlsServer } from "node:https";
 import type { NetworkInterfaceInfo } from "node:os";
 import type { Duplex, Readable } from "node:stream";
 import type { Files } from "@systole/core/files";
-import type { Clock, Processes, ProcessRequest, ProcessResult, Token } from "@systole/core/ports";
+import type { Clock, Plugin, Processes, ProcessRequest, ProcessResult } from "@systole/core/ports";
 import type * as functions from "@systole/sdk/functions/node";
 import type { requestProblem } from "@systole/sdk/node";
+import type { Registered } from "./plugins.js";
 
 /** A machine as one process sees it. */
 export interface Machine {
@@ -176,15 +177,21 @@ export interface OwnProcess {
 /** The installed Systole. After an upgrade its files are newer than this process. */
 export interface Installation {
   readonly runtime: { readonly path: string; readonly version: string };
-  /** The script of a program that embeds Systole with other plugins. Subprocesses run it too. */
+  /** The script of a program that calls `runDaemon`. Subprocesses run it too. */
   readonly program?: string | undefined;
   /** The version on disk. */
   version(): string;
   /** Changes when one of its files is replaced or overwritten. Undefined: the file cannot be seen. */
   identityOf(path: string): string | undefined;
-
-  /** What the features of this process offer for a token. */
-  offered<Offer>(token: Token<Offer>): readonly Offer[];
-  /** Modules that take the place of built-in plugins, by the plugins' names. */
-  readonly plugins?: Readonly<Record<string, () => Promise<unknown>>>;
+  /** The plugins of the program that always run. */
+  readonly plugins: readonly Registered[];
+  /** The plugins of the program that a configuration can use. Each is imported when one does. */
+  readonly onDemand: OnDemand;
+  /** Those of them that every configuration uses, as if systole.yaml named them. */
+  readonly implied: readonly string[];
 }
+
+/** Imports of modules with a plugin as their default export, by the names of the plugins. */
+export type OnDemand = Readonly<Record<string, () => Promise<{ readonly default: Plugin }>>>;
+
+export type ProgramPlugins = Pick<Installation, "program" | "plugins" | "onDemand" | "implied">;

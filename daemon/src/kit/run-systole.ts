@@ -5,7 +5,6 @@ import type { Files } from "@systole/core/files";
 import { type ProcessRequest, type ProcessResult, parsedJson } from "@systole/core/ports";
 import type { Machine } from "./machine.js";
 import type { Terminal } from "./terminal.js";
-import { PROGRAM } from "./version.js";
 
 interface SystoleRequest extends Pick<ProcessRequest, "timeoutMs" | "maxOutputBytes" | "cwd"> {
   /** Is sent as JSON. */
@@ -49,17 +48,17 @@ export async function runSystole(
 export function systoleCommand(machine: Machine, args: readonly string[]): readonly string[] {
   return [
     machine.installation.runtime.path,
-    machine.installation.program ?? bundledProgram(machine.files) ?? PROGRAM,
+    machine.installation.program ?? bundledProgram(machine.files),
     ...args,
   ];
 }
 
 /** The bundle starts in a fraction of the time. In a checkout, the launcher knows whether it is up to date. */
-function bundledProgram(files: Files): string | undefined {
-  const paths = ["../../../bin/systole", "../bundle/main.js"];
-  return paths
-    .map((path) => fileURLToPath(new URL(path, import.meta.url)))
-    .find((path) => files.blocking.exists(path));
+function bundledProgram(files: Files): string {
+  const launcher = fileURLToPath(new URL("../../../bin/systole", import.meta.url));
+  return files.blocking.exists(launcher)
+    ? launcher
+    : fileURLToPath(new URL("../bundle/main.js", import.meta.url));
 }
 
 /** The document begins at the last line that begins with a brace, because plugins may print something while they are loaded. */

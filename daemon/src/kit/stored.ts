@@ -1,6 +1,6 @@
 // What other packages keep in files, on the files of a machine.
 // oxlint-disable-next-line no-restricted-imports -- here it gets the port
-import { KeyDirectory } from "@systole/auth-sealed/keys";
+import { KeyDirectory } from "@systole/sdk/internal/key-directory";
 import type { Files } from "@systole/core/files";
 // oxlint-disable-next-line no-restricted-imports -- here it gets the port
 import { FileStore } from "@systole/core/node";

@@ -2,9 +2,6 @@
 import { fileURLToPath } from "node:url";
 import type { Installation } from "./machine.js";
 
-/** The file that runs `systole` in another process. After an upgrade it is newer than this process. */
-export const PROGRAM: string = fileURLToPath(new URL("../main.js", import.meta.url));
-
 /** What a daemon was started from. */
 export interface Build {
   /** The version of Node.js. */
@@ -23,7 +20,7 @@ export interface RunningProgram {
 export function currentBuild(
   installation: Installation,
   paths: readonly string[] = [
-    fileURLToPath(new URL("../bundle/run.cjs", import.meta.url)),
+    installation.program ?? fileURLToPath(new URL("../bundle/run.cjs", import.meta.url)),
     installation.runtime.path,
   ],
 ): Build {

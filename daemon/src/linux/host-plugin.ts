@@ -8,13 +8,8 @@ import type { Machine } from "../kit/machine.js";
 import { orUndefined } from "../kit/or-undefined.js";
 import { configured, type HostedCode } from "../node/plugins/hosting/description.js";
 import type { Welcome, Host } from "../node/plugins/hosting/host-process.js";
-import {
-  borrowedBy,
-  create,
-  type Provided,
-  providedBy,
-  withNeeded,
-} from "../node/plugins/hosting/providers.js";
+import { borrowedBy, create, withNeeded } from "../node/plugins/hosting/providers.js";
+import { type Provided, register } from "../kit/plugins.js";
 import {
   type Callable,
   frameOf,
@@ -22,6 +17,7 @@ import {
   messagesFrom,
   RemoteCalls,
 } from "../node/plugins/hosting/remote-calls.js";
+import { inOwnContext } from "../node/plugins/plugin-context.js";
 
 const TO_DAEMON = 3;
 const START_MS = 10_000;
@@ -92,6 +88,6 @@ function hostOf(machine: Machine, code: () => HostedCode): Host {
 
 async function load(machine: Machine, code: HostedCode): Promise<readonly Provided[]> {
   const { plugin, result } = await configured(machine, code);
-  if (result.issues === undefined) return providedBy(plugin, result.value);
+  if (result.issues === undefined) return register(inOwnContext(plugin), result.value).all;
   throw new Error(`its configuration is refused: ${result.issues.map(({ message }) => message).join("; ")}`);
 }

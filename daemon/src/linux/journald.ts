@@ -2,7 +2,7 @@
 // a group. Used when stderr leads to that journal; what journald does not take goes to stderr as before.
 import { fstatSync, realpathSync } from "node:fs";
 import { dirname } from "node:path";
-import { facilityNumber } from "@systole/api-heartbeat/syslog-facility";
+import { facilityNumber } from "@systole/sdk/internal/syslog-facility";
 import { orUndefined } from "../kit/or-undefined.js";
 import { sanitize } from "../kit/terminal.js";
 import { entrySentence } from "@systole/sdk/daemon";

@@ -12,10 +12,11 @@ import type {
   Machine,
   MachineClock,
   MachineProcesses,
-  Sockets,
-  ServiceManager,
-  System,
   OwnProcess,
+  ProgramPlugins,
+  ServiceManager,
+  Sockets,
+  System,
 } from "../kit/machine.js";
 import { orUndefined } from "../kit/or-undefined.js";
 import { isClockSynchronised } from "./clock-state.js";
@@ -24,7 +25,7 @@ import { PATIENT } from "./patient-connections.js";
 
 const builtIn = process.getBuiltinModule;
 
-export function linuxMachine(offered: Installation["offered"]): Machine {
+export function linuxMachine(plugins: ProgramPlugins): Machine {
   return {
     clock,
     files: LOCAL_FILES,
@@ -33,7 +34,7 @@ export function linuxMachine(offered: Installation["offered"]): Machine {
     systemd,
     system,
     process: ownProcess,
-    installation: { ...installation, offered },
+    installation: { ...installation, ...plugins },
   };
 }
 
@@ -121,7 +122,7 @@ const ownProcess: OwnProcess = {
   exitSoon: () => void process.stdout.write("", () => process.exit()),
 };
 
-const installation: Omit<Installation, "offered"> = {
+const installation: Omit<Installation, keyof ProgramPlugins> = {
   runtime: {
     get path() {
       return process.execPath;

@@ -2,12 +2,12 @@
 import { fileURLToPath } from "node:url";
 import { CachedCode } from "./cached-code.js";
 import { resetV8 } from "./v8-settings.js";
-import type { run as runDaemon } from "../daemon.js";
+import type { StartDaemon } from "../cli.js";
 
-export const run: typeof runDaemon = async (...parts) => {
+export const run: StartDaemon = async (...parts) => {
   const code = new CachedCode();
   const daemon = code.load(fileURLToPath(new URL("../bundle/run.cjs", import.meta.url))) as {
-    readonly run: typeof runDaemon;
+    readonly run: StartDaemon;
   };
   try {
     return await daemon.run(...parts);

@@ -13,7 +13,6 @@ import type { ComposeOptions } from "./compose.js";
 import type { MachineFacts } from "./config/machine-facts.js";
 import type { GoodConfig } from "./config/read-config.js";
 import type { ClusterHandle } from "./control/cluster-handle.js";
-import { Feature, Extensions } from "./feature.js";
 import type { DaemonHost } from "./host/daemon-host.js";
 import { GroupNames } from "./journal/group-names.js";
 import { Journal, teeToJournal } from "./journal/journal.js";
@@ -27,6 +26,8 @@ import { Reloads } from "./reconfigure/reload.js";
 import { RunningConfiguration } from "./reconfigure/running-configuration.js";
 import { type Directories, SecretFiles } from "./reconfigure/secret-files.js";
 import type { StartingConfiguration } from "./reconfigure/starting-configuration.js";
+import { Receivers } from "@systole/sdk/daemon";
+import { type Lookup, Providers, registerConfigured } from "./plugins/daemon-providers.js";
 
 export interface RunOptions {
   readonly haDir: string;
@@ -109,37 +110,39 @@ export const OutboxPart = definePart(
     }),
 );
 
-/** The features of the program, and after `load` those of the configured plugins. The node starts with the same `known` plugins. */
-export const FeaturesPart = definePart([Surroundings, Started], ({ machine }, { model }) => {
-  const [all, known]: [Feature[], KnownPlugins] = [[...machine.installation.offered(Feature)], new Map()];
+/** The plugins of the program, and after `load` the configured ones too. The node starts with the same `known` plugins. */
+export const PluginsPart = definePart([Surroundings, Started], ({ machine }, { model }) => {
+  const all = machine.installation.plugins.map((one) => new Providers(one));
+  const known: KnownPlugins = new Map();
   const load = async (): Promise<void> => {
-    const [extensions] = machine.installation.offered(Extensions);
     const plugins = model.plugins.filter(({ from }) => from !== undefined);
-    for (const { plugin, configuredAs, sdkRange } of (
-      await loadPlugins(machine, { ...model, plugins }, known)
-    ).loaded) {
-      const given = plugins.find(({ use }) => use === configuredAs)?.with;
-      // The start of the node reports a plugin that fails here.
-      if (extensions && sdkRange !== undefined)
-        all.push(...(await extensions.features(plugin, given).catch(() => [])));
-    }
+    const { loaded } = await loadPlugins(machine, { ...model, plugins }, known);
+    for (const { plugin, configuredAs } of loaded.filter(({ sdkRange }) => sdkRange !== undefined))
+      await registerConfigured(plugin, plugins.find(({ use }) => use === configuredAs)?.with).then(
+        (registered) => all.push(new Providers(registered)),
+        // The start of the node reports a plugin that fails here.
+        () => undefined,
+      );
   };
   return { all, known, load };
 });
 
 /** The model that is in effect, and what follows it. */
 export const InEffect = definePart(
-  [Surroundings, Started, FeaturesPart, LogPart],
-  ({ machine }, { model }, features, { log }) => {
+  [Surroundings, Started, PluginsPart, LogPart],
+  ({ machine }, { model }, plugins, { log }) => {
     const current = {
       model,
       changed: (): void => undefined,
       receivers: (): readonly Receiver[] =>
-        features.all.flatMap(({ name: service, receivers }) => {
+        plugins.all.flatMap((providers) => {
           try {
-            return receivers?.(machine, () => current.model) ?? [];
+            return receiversOf(
+              providers,
+              providers.lookup(machine, () => current.model),
+            );
           } catch (error) {
-            log.error("daemon.service.failed", { service, reason: errorText(error) });
+            log.error("daemon.service.failed", { service: providers.plugin.name, reason: errorText(error) });
             return [];
           }
         }),
@@ -147,6 +150,20 @@ export const InEffect = definePart(
     return current;
   },
 );
+
+function receiversOf(providers: Providers, lookup: Lookup): readonly Receiver[] {
+  return providers
+    .of(Receivers)
+    .flatMap((one) => providers.get<Receivers>(one, lookup).list())
+    .map((one) => ({
+      ...one,
+      kind: "alert",
+      // The methods of a class are not copied.
+      wants: one.wants.bind(one),
+      send: one.send.bind(one),
+      ...(one.isSuperseded && { isSuperseded: one.isSuperseded.bind(one) }),
+    }));
+}
 
 export const ExaminationsPart = definePart([Surroundings], ({ machine }) => new Examinations(machine));
 

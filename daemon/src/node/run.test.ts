@@ -9,14 +9,16 @@ import { machine } from "../testkit/real-machine.js";
 import { recordingTerminal } from "../testkit/recording-terminal.js";
 import { sampleStatus } from "../testkit/sample-status.js";
 import { makeHaDirectory, SEED_HA_CF, seedMachine, type HaDirectory } from "../testkit/seed-files.js";
-import type { ComposeOptions } from "../library.js";
 import { stub } from "../testkit/stub.js";
 import { temporaryDirectory } from "../testkit/temporary-directory.js";
 import type { ClusterHandle } from "./control/cluster-handle.js";
 import { probeSocket } from "./control/control-client.js";
 import { operate } from "./control/operate.js";
 import { controlSocketPath } from "./control/run-directory.js";
-import { run, type RunParts } from "../library.js";
+import type { ComposeOptions } from "./compose.js";
+import { runNode } from "./run.js";
+import type { Surroundings } from "./parts.js";
+import { forDaemon, linuxHost } from "../linux/daemon-host.js";
 
 let directory: string;
 let made: HaDirectory;
@@ -64,24 +66,27 @@ beforeEach(() => {
   CLIENT.runDir = join(directory, "run");
 });
 
-function parts(compose?: RunParts["compose"]): RunParts {
+function surroundings(compose: Surroundings["compose"]): Surroundings {
+  const own = forDaemon(machine);
+  const onSignal = (name: string, listener: () => void) => {
+    signals.on(name, listener);
+    return () => void signals.off(name, listener);
+  };
+  const logOptions = { consoleDescriptor: openSync(join(directory, "console"), "a") };
   return {
+    machine: { ...own, process: { ...own.process, onSignal } },
+    host: { ...linuxHost(undefined, logOptions), tuning: undefined },
     compose: (model, options) => {
       composed.push({ model, options });
       return compose?.(model, options) ?? Promise.resolve(cluster);
     },
-    machine: seedMachine(),
-    logOptions: { consoleDescriptor: openSync(join(directory, "console"), "a") },
-    onSignal: (name, listener) => {
-      signals.on(name, listener);
-      return () => signals.off(name, listener);
-    },
+    facts: seedMachine(),
   };
 }
 
-function start(compose?: RunParts["compose"]): Promise<number> {
+function start(compose?: Surroundings["compose"]): Promise<number> {
   const options = { haDir: made.path, stateDir: join(directory, "state"), runDir: CLIENT.runDir };
-  return run(options, terminal, parts(compose));
+  return runNode(surroundings(compose), options, terminal);
 }
 
 async function untilAnswering(): Promise<void> {

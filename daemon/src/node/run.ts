@@ -39,14 +39,15 @@ import {
   InEffect,
   GuardPart,
   loadOptions,
-  FeaturesPart,
+  PluginsPart,
   directoriesOf,
 } from "./parts.js";
 import { newAlert } from "./problems/problems.js";
-import { DaemonServices } from "./peers/daemon-services.js";
+import { DaemonServices } from "./daemon-services.js";
 import type { Reloads } from "./reconfigure/reload.js";
 import { SecretFiles } from "./reconfigure/secret-files.js";
 import { startingConfiguration } from "./reconfigure/starting-configuration.js";
+import type { DaemonContext } from "./peers/service.js";
 
 function logWarnings({ problems }: LoadedConfig, log: Logger): void {
   for (const { code, file, line, message } of problems)
@@ -181,7 +182,7 @@ async function openSockets(parts: Parts): Promise<ControlSockets> {
     runDir: resolve(runDirectory),
   };
   logEvent(log, newEvent("daemon.starting", fields));
-  await parts.get(FeaturesPart).load();
+  await parts.get(PluginsPart).load();
   parts.get(OutboxPart).begin(model, parts.get(InEffect).receivers());
   return sockets;
 }
@@ -204,7 +205,7 @@ function startNode(parts: Parts, systemd: Systemd | undefined, signal: AbortSign
     journal: parts.get(JournalPart),
     notifications: parts.get(OutboxPart).notifiers,
     guard: parts.get(GuardPart),
-    known: parts.get(FeaturesPart).known,
+    known: parts.get(PluginsPart).known,
   });
 }
 
@@ -229,7 +230,7 @@ function attach(
     handle,
     new NewcomerFile(machine.files, directories.state),
     directories.state,
-    (): DaemonServices => services,
+    (): DaemonContext => services.context,
   );
   const requests: DaemonRequests = {
     ...others,
@@ -250,7 +251,7 @@ function attach(
     log,
     events: parts.get(JournalPart).recent,
   };
-  const services = new DaemonServices(daemon, parts.get(FeaturesPart).all, () => reloads.crcWatch());
+  const services = new DaemonServices(daemon, parts.get(PluginsPart).all, () => reloads.crcWatch());
   parts.get(InEffect).changed = () => services.configured();
   sockets.attach(handle, requests, services);
   return services;
@@ -282,7 +283,7 @@ function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal,
 }
 
 /** Resolves to the exit code when the daemon has ended. Throws a `SystoleError` when it cannot start. */
-export async function runDaemon(
+export async function runNode(
   around: Surroundings,
   options: RunOptions,
   terminal: Terminal,

@@ -1,5 +1,4 @@
 // Checks the plugins in examples of the documentation with the plugins themselves.
-import "../features.js";
 import { inspectComposition, type RequiredPort } from "@systole/core";
 import { Clock, ClusterAccess, Logger, Quorum, Store, type Token } from "@systole/core/ports";
 import * as v from "valibot";

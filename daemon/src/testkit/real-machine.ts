@@ -3,9 +3,9 @@ import { Parts } from "@systole/core/parts";
 import type { Machine } from "../kit/machine.js";
 import { linuxMachine } from "../linux/machine.js";
 import { type ServiceContext, Daemon } from "../node/peers/service.js";
-import { offersWith } from "../extensions/index.js";
+import { STANDARD_PLUGINS } from "@systole/program";
 
-export const machine = linuxMachine(offersWith());
+export const machine = linuxMachine(STANDARD_PLUGINS);
 
 /** This machine, with some members of its ports replaced. */
 export function machineWith(changes: { readonly [Port in keyof Machine]?: Partial<Machine[Port]> }): Machine {

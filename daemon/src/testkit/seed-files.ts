@@ -1,5 +1,4 @@
 // Configuration directories for tests: a two-node cluster with nginx, as its node `master` has them, and a fake of that machine.
-import "../features.js";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Logger, loggerOf } from "@systole/core/ports";

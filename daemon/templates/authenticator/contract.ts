@@ -3,7 +3,8 @@ import { defineSubjects } from "@systole/sdk/testkit";
 import { TemplateNameAuthenticator } from "./template-name.js";
 
 export default defineSubjects({
-  config: { keyFile: "/etc/ha.d/template-name.key" },
+  // `systole plugin dev` runs in the directory of the package, and writes this file.
+  config: { keyFile: "node_modules/.systole-dev/key" },
   subjects: {
     authenticator: {
       "template-name": {

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { defineSubjects } from "@systole/sdk/testkit";
 import { TemplateNameFenceDevice } from "./template-name.js";
 
-const nodes = ["one", "two"];
+const nodes = ["alpha", "bravo"];
 let mode: "working" | "broken" | "stalled";
 let machines: Map<string, { power: "on" | "off"; boots: number }>;
 let server: Server;
@@ -43,8 +43,8 @@ export default defineSubjects({
       "template-name": {
         open: async () => ({
           device: new TemplateNameFenceDevice({ url: await openSwitch(), nodes }),
-          node: "one",
-          bystander: "two",
+          node: "alpha",
+          bystander: "bravo",
           observe: async (node) => machines.get(node)?.power ?? "off",
           boots: async (node) => machines.get(node)?.boots ?? 0,
           break: async () => void (mode = "broken"),

@@ -1,11 +1,7 @@
-// Runs the contract tests of the plugin's port, as `systole plugin test` does.
-import assert from "node:assert/strict";
+// Runs the contract tests of the plugin's port, as `systole plugin test` does. `test` of vitest works too.
 import { test } from "node:test";
-import { runSubjects } from "@systole/sdk/testkit";
+import { testContract } from "@systole/sdk/testkit";
 import subjects from "./contract.js";
+import plugin from "./index.js";
 
-for (const { port, name, results } of await runSubjects(subjects))
-  for (const { name: behaviour, outcome, reason } of results)
-    test(`${port} ${name} ${behaviour}`, { skip: outcome === "not-applicable" && reason }, () => {
-      assert.equal(outcome, "passed", reason);
-    });
+await testContract(test, plugin, subjects);

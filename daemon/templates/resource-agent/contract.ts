@@ -3,9 +3,8 @@
 import { access, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { defineAgent } from "@systole/sdk";
+import { ResourceAgent } from "@systole/sdk";
 import { defineSubjects } from "@systole/sdk/testkit";
-import { TemplateNameAgent } from "./template-name.js";
 
 let directory: string;
 
@@ -13,11 +12,11 @@ export default defineSubjects({
   subjects: {
     "resource-agent": {
       "template-name": {
-        async open() {
+        async open(provide) {
           directory = await mkdtemp(join(tmpdir(), "template-name-"));
           const path = join(directory, "file");
           return {
-            agent: defineAgent(new TemplateNameAgent({ directory })),
+            agent: await provide(ResourceAgent, { config: { directory } }),
             resource: { name: "template-name", args: [], parameters: { file: "file" } },
             broken: { name: "broken", args: [], parameters: { file: "no/such/directory" } },
             /** Ends the service without the agent, as a crash does. */

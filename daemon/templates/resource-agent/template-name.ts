@@ -1,58 +1,55 @@
 // Manages an example service: a file that exists while the resource runs on this node. Replace `start`, `stop` and `status` by the commands of your
-// service.
-import { access, rm, writeFile } from "node:fs/promises";
-import type { BasicAgent, OperationResult, ResourceSpec } from "@systole/sdk";
+// service. An exception becomes a failed operation, with the line that has thrown it.
+import { existsSync } from "node:fs";
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import {
+  type AgentDefinition,
+  Config,
+  fields,
+  inject,
+  type OperationResult,
+  type Resource,
+  schemaOf,
+} from "@systole/sdk";
 
-export interface TemplateNameConfig {
-  /** Directory in which the files are created. */
-  readonly directory: string;
+interface Parameters {
+  /** Absent: the name of the resource. */
+  readonly file: string | undefined;
 }
 
-export class TemplateNameAgent implements BasicAgent {
-  constructor(private readonly config: TemplateNameConfig) {}
+const RUNNING = { ok: true, state: "running" } as const;
+const STOPPED = { ok: true, state: "stopped" } as const;
+
+export class TemplateNameAgent implements AgentDefinition<Parameters> {
+  /** Any Standard Schema can replace this, such as one of zod or valibot. */
+  readonly parameters = fields({
+    file: schemaOf((written) => {
+      if (written === undefined || (typeof written === "string" && !written.startsWith("/"))) return written;
+      throw new Error("write the name of a file, without its directory");
+    }),
+  });
+
+  constructor(@inject(Config) private readonly config: { readonly directory: string }) {}
 
   /** Must succeed only when the service answers, and also when it is running already. */
-  start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.operate(resource, signal, async (path) => {
-      await writeFile(path, "", { signal });
-      return "running";
-    });
+  start(resource: Resource<Parameters>, signal: AbortSignal): Promise<OperationResult> {
+    return writeFile(this.pathOf(resource), "", { signal }).then(() => RUNNING);
   }
 
   /** Must succeed only when nothing of the service runs on this node any more, and also when it was stopped already. */
-  stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.operate(resource, signal, async (path) => {
-      await rm(path, { force: true });
-      return "stopped";
-    });
+  async stop(resource: Resource<Parameters>, signal: AbortSignal): Promise<OperationResult> {
+    signal.throwIfAborted();
+    await rm(this.pathOf(resource), { force: true });
+    return STOPPED;
   }
 
-  status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    return this.operate(resource, signal, async (path) => {
-      const exists = await access(path).then(
-        () => true,
-        () => false,
-      );
-      return exists ? "running" : "stopped";
-    });
+  async status(resource: Resource<Parameters>, signal: AbortSignal): Promise<OperationResult> {
+    signal.throwIfAborted();
+    return existsSync(this.pathOf(resource)) ? RUNNING : STOPPED;
   }
 
-  /** Failures of the service must be returned as results, not thrown. */
-  private async operate(
-    resource: ResourceSpec,
-    signal: AbortSignal,
-    work: (path: string) => Promise<"running" | "stopped">,
-  ): Promise<OperationResult> {
-    try {
-      signal.throwIfAborted();
-      return { ok: true, state: await work(this.pathOf(resource)) };
-    } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
-      return { ok: false, kind: signal.aborted ? "timeout" : "error", reason };
-    }
-  }
-
-  private pathOf({ name, parameters }: ResourceSpec): string {
-    return `${this.config.directory}/${parameters["file"] ?? name.replaceAll("/", "-")}`;
+  private pathOf({ name, parameters }: Resource<Parameters>): string {
+    return join(this.config.directory, parameters.file ?? name.replaceAll("/", "-"));
   }
 }

@@ -16,6 +16,7 @@ async function freePort(): Promise<number> {
 
 export default defineSubjects({
   config: { address: one, peer: other, port: 6941 },
+  peerConfig: { address: other, peer: one, port: 6941 },
   subjects: {
     transport: {
       "template-name": {

@@ -1,4 +1,4 @@
-import { SystoleError, type HeldAddress, type Logger, type ResourceSpec } from "@systole/sdk";
+import { defineAgent, type HeldAddress, type Logger, type ResourceSpec, SystoleError } from "@systole/sdk";
 import { beforeEach, describe, expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
 import agentIpaddr from "./index.js";
@@ -29,11 +29,11 @@ describe("the address agent", () => {
     const record = (event: string): void => void logged.push(event);
     const log: Logger = { debug: record, info: record, warn: record, error: record, child: () => log };
     network = new RecordingNetwork();
-    agent = new AddressAgent(network, idleKeeper(network, log), log);
+    agent = defineAgent(new AddressAgent(network, idleKeeper(network, log), log)) as AddressAgent;
   });
 
   it("is provided by the plugin", () => {
-    expect(agentIpaddr).toMatchObject({ kind: "systole.plugin", name: "agent-ipaddr" });
+    expect(agentIpaddr()).toMatchObject({ kind: "systole.plugin", name: "agent-ipaddr" });
     expect(agent.supports).toEqual({ announce: true, elsewhere: false, probe: false, handover: false });
   });
 

@@ -2,23 +2,22 @@
 import {
   type AddressSpec,
   advised,
-  type Clock,
+  errorText,
   type HeldAddress,
+  inject,
   isLinkLocal,
   type Logger,
-  type Network,
+  Network,
   type OperationOptions,
   type OperationResult,
-  programNotStarted,
   type ResourceAgent,
   type ResourceSpec,
   type ResourceState,
   scopedAddress,
   type StopOptions,
   SystoleError,
-  errorText,
 } from "@systole/sdk";
-import type { AddressKeeper } from "./address-keeper.js";
+import { type AddressKeeper, Keeper } from "./address-keeper.js";
 import {
   findAddress,
   type HostView,
@@ -34,8 +33,9 @@ import {
 import { type WantedAddress, wantedAddress } from "./address-text.js";
 import { ADDRESS_LIMITS } from "./address-timing.js";
 import type { PlannedMoves } from "./planned-move.js";
-import { Probes } from "./probes.js";
-import type { Tickles } from "./tickles.js";
+import { Log } from "./summary-log.js";
+import { type OptionalParts, Optional } from "./optional-parts.js";
+import type { Probes } from "./probes.js";
 
 /** The agent `ipaddr`. */
 export class AddressAgent implements ResourceAgent {
@@ -53,19 +53,12 @@ export class AddressAgent implements ResourceAgent {
   /** The scoped addresses for which `start` was called, and whether it added them or found them already present. */
   readonly #started = new Map<string, "added" | "present">();
 
-  /**
-   * `clock` limits how long other hosts are asked for an address before it is added. Without a clock they are not asked. Without `moves`, a planned
-   * move removes the address from one node before the next one adds it.
-   */
   constructor(
-    network: Network,
-    keeper: AddressKeeper,
-    log: Logger,
-    clock?: Clock,
-    moves?: PlannedMoves,
-    tickles?: Tickles,
+    @inject(Network) network: Network,
+    @inject(Keeper) keeper: AddressKeeper,
+    @inject(Log) log: Logger,
+    @inject(Optional) { probes, moves, tickles }: Partial<OptionalParts> = {},
   ) {
-    const probes = clock && new Probes({ network, clock });
     const asks = probes !== undefined;
     this.supports = { announce: true, elsewhere: asks, probe: asks, handover: moves !== undefined };
     this.#probes = probes;
@@ -95,48 +88,43 @@ export class AddressAgent implements ResourceAgent {
   ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
-    return await answering(async () => {
-      await this.#keeper.untilGuarded(signal);
-      await this.#identify(wanted.value);
-      const host = await lookAtHost(this.#network);
-      const { here, moved } = findAddress(wanted.value, host);
-      if (moved[0] !== undefined) return failed("error", heldElsewhere(wanted.value, moved[0]));
-      if (here[0]?.duplicate === true) {
-        return failed("error", usedByOtherHost(here[0]));
-      }
-      // The machine's own address is already there, and must stay when the daemon ends.
-      if (here[0] !== undefined && this.#isOfMachine(here[0], host)) {
-        this.#started.set(scopedAddress(here[0]), "present");
-        return succeeded("running");
-      }
-      const placement = await this.#place(wanted.value, host, here[0]);
-      if (!placement.ok) return failed("not-here", placement.reason);
-      const { spec, link } = placement;
-      if (!link.up) return failed("not-here", `interface ${link.name} is down on this node`);
-      if (signal.aborted)
-        return failed("timeout", `adding ${spec.address} was cancelled, because the time limit was reached`);
-      const ownerMac = early ? this.#probes?.ownerOf(spec) : undefined;
-      if (ownerMac !== undefined) await this.#moves?.takeOverFrom(spec, ownerMac);
-      const change = await this.#keeper.hold(spec, this.#moves?.hasRules(scopedAddress(spec)));
-      await this.#moves?.answer(spec);
-      if (this.#started.get(scopedAddress(spec)) !== "added") this.#started.set(scopedAddress(spec), change);
-      if (change === "added") {
-        this.#log.info("address.added", { ...spec });
-        if (signal.aborted) {
-          await this.#keeper.stopKeeping(scopedAddress(spec));
-          await this.#network.addresses.remove(spec);
-          this.#keeper.removed(scopedAddress(spec));
-          this.#started.delete(scopedAddress(spec));
-          return failed(
-            "timeout",
-            `adding ${spec.address} was cancelled, because the time limit was reached`,
-          );
-        }
-      }
-      if (!link.loopback) await this.#announceOrLog(spec);
-      if (change === "added") void endLostConnections(this.#network, scopedAddress(spec), this.#log);
+    await this.#keeper.untilGuarded(signal);
+    await this.#identify(wanted.value);
+    const host = await lookAtHost(this.#network);
+    const { here, moved } = findAddress(wanted.value, host);
+    if (moved[0] !== undefined) return failed("error", heldElsewhere(wanted.value, moved[0]));
+    if (here[0]?.duplicate === true) {
+      return failed("error", usedByOtherHost(here[0]));
+    }
+    // The machine's own address is already there, and must stay when the daemon ends.
+    if (here[0] !== undefined && this.#isOfMachine(here[0], host)) {
+      this.#started.set(scopedAddress(here[0]), "present");
       return succeeded("running");
-    });
+    }
+    const placement = await this.#place(wanted.value, host, here[0]);
+    if (!placement.ok) return failed("not-here", placement.reason);
+    const { spec, link } = placement;
+    if (!link.up) return failed("not-here", `interface ${link.name} is down on this node`);
+    if (signal.aborted)
+      return failed("timeout", `adding ${spec.address} was cancelled, because the time limit was reached`);
+    const ownerMac = early ? this.#probes?.ownerOf(spec) : undefined;
+    if (ownerMac !== undefined) await this.#moves?.takeOverFrom(spec, ownerMac);
+    const change = await this.#keeper.hold(spec, this.#moves?.hasRules(scopedAddress(spec)));
+    await this.#moves?.answer(spec);
+    if (this.#started.get(scopedAddress(spec)) !== "added") this.#started.set(scopedAddress(spec), change);
+    if (change === "added") {
+      this.#log.info("address.added", { ...spec });
+      if (signal.aborted) {
+        await this.#keeper.stopKeeping(scopedAddress(spec));
+        await this.#network.addresses.remove(spec);
+        this.#keeper.removed(scopedAddress(spec));
+        this.#started.delete(scopedAddress(spec));
+        return failed("timeout", `adding ${spec.address} was cancelled, because the time limit was reached`);
+      }
+    }
+    if (!link.loopback) await this.#announceOrLog(spec);
+    if (change === "added") void endLostConnections(this.#network, scopedAddress(spec), this.#log);
+    return succeeded("running");
   }
 
   async stop(
@@ -144,46 +132,44 @@ export class AddressAgent implements ResourceAgent {
     signal: AbortSignal,
     { urgent = false }: StopOptions = {},
   ): Promise<OperationResult> {
+    signal.throwIfAborted();
     const wanted = wantedAddress(resource);
-    if (signal.aborted) return failed("timeout", `removing ${resource.name} was cancelled before it began`);
     // An address that cannot be parsed was never added.
     if (!wanted.ok) return succeeded("stopped");
-    return await answering(async () => {
-      const id = await this.#identify(wanted.value);
-      const host = await lookAtHost(this.#network);
-      const own = everywhere(wanted.value, host).find((held) => this.#isOfMachine(held, host));
-      if (own !== undefined && this.#started.has(scopedAddress(own)))
-        return failed("error", isMachineAddress(own));
-      if (own !== undefined) return succeeded("stopped");
-      const place = this.#keeper.placeOf(id);
-      await this.#keeper.stopKeeping(id);
-      // The keeper may have been restoring the address. One that has lapsed is removed too, which ends its announcements.
-      const found = everywhere(wanted.value, await lookAtHost(this.#network));
-      const before = found.length === 0 && place !== undefined ? [place] : found;
-      // Only now can a reset reach the users, who then connect to the next owner at once.
-      if (this.#moves?.isSilent(id) === true) await this.#endOwnConnections(id);
-      for (const held of before) {
-        const change = await this.#network.addresses.remove(held).catch(absentWithoutInterface);
-        if (change === "removed")
-          this.#log.info("address.removed", { address: held.address, interface: held.interface });
-      }
-      if (before.length === 0) {
-        await this.#removed(id);
-        return succeeded("stopped");
-      }
-      const [left] = everywhere(wanted.value, await lookAtHost(this.#network));
-      if (left !== undefined) {
-        return failed(
-          "error",
-          `${left.address} was removed from ${left.interface}, but another program added it again; find and stop that program`,
-        );
-      }
-      const ending = this.#endOwnConnections(id);
-      // This takes longer than all the rest, and the next owner is waiting.
-      if (!urgent) await ending;
+    const id = await this.#identify(wanted.value);
+    const host = await lookAtHost(this.#network);
+    const own = everywhere(wanted.value, host).find((held) => this.#isOfMachine(held, host));
+    if (own !== undefined && this.#started.has(scopedAddress(own)))
+      return failed("error", isMachineAddress(own));
+    if (own !== undefined) return succeeded("stopped");
+    const place = this.#keeper.placeOf(id);
+    await this.#keeper.stopKeeping(id);
+    // The keeper may have been restoring the address. One that has lapsed is removed too, which ends its announcements.
+    const found = everywhere(wanted.value, await lookAtHost(this.#network));
+    const before = found.length === 0 && place !== undefined ? [place] : found;
+    // Only now can a reset reach the users, who then connect to the next owner at once.
+    if (this.#moves?.isSilent(id) === true) await this.#endOwnConnections(id);
+    for (const held of before) {
+      const change = await this.#network.addresses.remove(held).catch(absentWithoutInterface);
+      if (change === "removed")
+        this.#log.info("address.removed", { address: held.address, interface: held.interface });
+    }
+    if (before.length === 0) {
       await this.#removed(id);
       return succeeded("stopped");
-    });
+    }
+    const [left] = everywhere(wanted.value, await lookAtHost(this.#network));
+    if (left !== undefined) {
+      return failed(
+        "error",
+        `${left.address} was removed from ${left.interface}, but another program added it again; find and stop that program`,
+      );
+    }
+    const ending = this.#endOwnConnections(id);
+    // This takes longer than all the rest, and the next owner is waiting.
+    if (!urgent) await ending;
+    await this.#removed(id);
+    return succeeded("stopped");
   }
 
   /** Keeps the address again, with lease and guard. It is not announced: no host has to learn anything. */
@@ -191,16 +177,14 @@ export class AddressAgent implements ResourceAgent {
     const found = await this.status(resource, signal);
     const wanted = wantedAddress(resource);
     if (!wanted.ok || !found.ok || found.state !== "running") return found;
-    return await answering(async () => {
-      const [held] = findAddress(wanted.value, await lookAtHost(this.#network)).here;
-      if (held === undefined) return succeeded("stopped");
-      if (this.#started.has(scopedAddress(held))) return found;
-      this.#started.set(
-        scopedAddress(held),
-        await this.#keeper.hold(specOf(held), this.#moves?.hasRules(scopedAddress(held))),
-      );
-      return found;
-    });
+    const [held] = findAddress(wanted.value, await lookAtHost(this.#network)).here;
+    if (held === undefined) return succeeded("stopped");
+    if (this.#started.has(scopedAddress(held))) return found;
+    this.#started.set(
+      scopedAddress(held),
+      await this.#keeper.hold(specOf(held), this.#moves?.hasRules(scopedAddress(held))),
+    );
+    return found;
   }
 
   async drain(
@@ -210,43 +194,38 @@ export class AddressAgent implements ResourceAgent {
   ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
-    return await answering(async () => {
-      const id = await this.#identify(wanted.value);
-      await this.#moves?.drain(id, signal, withinMs - ADDRESS_LIMITS.drainMarginMs);
-      return signal.aborted
-        ? failed("timeout", `waiting for the connections of ${wanted.value.address} was cancelled`)
-        : await this.status(resource, signal);
-    });
+    const id = await this.#identify(wanted.value);
+    await this.#moves?.drain(id, signal, withinMs - ADDRESS_LIMITS.drainMarginMs);
+    return signal.aborted
+      ? failed("timeout", `waiting for the connections of ${wanted.value.address} was cancelled`)
+      : await this.status(resource, signal);
   }
 
   async status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
+    signal.throwIfAborted();
     const wanted = wantedAddress(resource);
-    if (signal.aborted) return failed("timeout", `checking ${resource.name} was cancelled before it began`);
     if (!wanted.ok) return failed("error", wanted.problem);
-    return await answering(async () => {
-      const id = await this.#identify(wanted.value);
-      if (this.#moves?.isSilent(id) === true) return { ...succeeded("stopped"), idle: true };
-      let host = await lookAtHost(this.#network);
-      // A daemon that has hung restores a lapsed address and checks it at the same moment. That must not restart the group.
-      if (findAddress(wanted.value, host).here.length === 0 && this.#keeper.placeOf(id) !== undefined) {
-        await this.#keeper.settled(id);
-        host = await lookAtHost(this.#network);
-      }
-      const trouble = this.#keeper.troubleOf(id);
-      if (trouble !== undefined) return broken(trouble);
-      const {
-        here: [held],
-        moved: [moved],
-      } = findAddress(wanted.value, host);
-      if (held === undefined && moved !== undefined) return broken(wasMoved(wanted.value, moved));
-      if (held === undefined) return succeeded("stopped");
-      // The cluster has not started the resource, and the machine's own address does not count as a running one.
-      if (!this.#started.has(scopedAddress(held)) && this.#isOfMachine(held, host))
-        return succeeded("stopped");
-      const up = host.interfaces.some((one) => one.name === held.interface && one.up);
-      if (!up) return broken(isDown(held.interface));
-      return held.duplicate === true ? broken(usedByOtherHost(held)) : succeeded("running");
-    });
+    const id = await this.#identify(wanted.value);
+    if (this.#moves?.isSilent(id) === true) return { ok: true, state: "stopped", idle: true };
+    let host = await lookAtHost(this.#network);
+    // A daemon that has hung restores a lapsed address and checks it at the same moment. That must not restart the group.
+    if (findAddress(wanted.value, host).here.length === 0 && this.#keeper.placeOf(id) !== undefined) {
+      await this.#keeper.settled(id);
+      host = await lookAtHost(this.#network);
+    }
+    const trouble = this.#keeper.troubleOf(id);
+    if (trouble !== undefined) return broken(trouble);
+    const {
+      here: [held],
+      moved: [moved],
+    } = findAddress(wanted.value, host);
+    if (held === undefined && moved !== undefined) return broken(wasMoved(wanted.value, moved));
+    if (held === undefined) return succeeded("stopped");
+    // The cluster has not started the resource, and the machine's own address does not count as a running one.
+    if (!this.#started.has(scopedAddress(held)) && this.#isOfMachine(held, host)) return succeeded("stopped");
+    const up = host.interfaces.some((one) => one.name === held.interface && one.up);
+    if (!up) return broken(isDown(held.interface));
+    return held.duplicate === true ? broken(usedByOtherHost(held)) : succeeded("running");
   }
 
   async announce(
@@ -256,25 +235,20 @@ export class AddressAgent implements ResourceAgent {
   ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
-    return await answering(async () => {
-      const host = await lookAtHost(this.#network);
-      const [held] = findAddress(wanted.value, host).here;
-      if (held === undefined || this.#moves?.isSilent(scopedAddress(held)) === true) {
-        return failed(
-          "error",
-          `${wanted.value.address} was not announced, because this node does not hold it`,
-        );
-      }
-      if (signal.aborted)
-        return failed(
-          "timeout",
-          `announcing ${held.address} was cancelled, because the time limit was reached`,
-        );
-      if (endsForwarding) await this.#moves?.endForwarding(specOf(held));
-      const link = host.interfaces.find((one) => one.name === held.interface);
-      if (link?.loopback !== true) await this.#network.addresses.announce(held);
-      return succeeded("running");
-    });
+    const host = await lookAtHost(this.#network);
+    const [held] = findAddress(wanted.value, host).here;
+    if (held === undefined || this.#moves?.isSilent(scopedAddress(held)) === true) {
+      return failed("error", `${wanted.value.address} was not announced, because this node does not hold it`);
+    }
+    if (signal.aborted)
+      return failed(
+        "timeout",
+        `announcing ${held.address} was cancelled, because the time limit was reached`,
+      );
+    if (endsForwarding) await this.#moves?.endForwarding(specOf(held));
+    const link = host.interfaces.find((one) => one.name === held.interface);
+    if (link?.loopback !== true) await this.#network.addresses.announce(held);
+    return succeeded("running");
   }
 
   async obstacle(resource: ResourceSpec): Promise<string | undefined> {
@@ -318,23 +292,21 @@ export class AddressAgent implements ResourceAgent {
   ): Promise<OperationResult> {
     const wanted = wantedAddress(resource);
     if (!wanted.ok) return failed("error", wanted.problem);
-    return await answering(async () => {
-      const host = await lookAtHost(this.#network);
-      const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
-      const placement = await this.#place(wanted.value, host, here[0]);
-      if (!placement.ok) return failed("not-here", placement.reason);
-      const { spec, link } = placement;
-      if (!link.up || link.loopback) return succeeded("stopped");
-      // This host would answer its own echo request.
-      const isHere = isOnLoopback || here.length + moved.length > 0;
-      const result = await probes.ask(spec, isHere ? { ...options, needsProof: false } : options, signal);
-      if (signal.aborted)
-        return failed(
-          "timeout",
-          `asking other hosts for ${spec.address} was cancelled, because the time limit was reached`,
-        );
-      return result;
-    });
+    const host = await lookAtHost(this.#network);
+    const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
+    const placement = await this.#place(wanted.value, host, here[0]);
+    if (!placement.ok) return failed("not-here", placement.reason);
+    const { spec, link } = placement;
+    if (!link.up || link.loopback) return succeeded("stopped");
+    // This host would answer its own echo request.
+    const isHere = isOnLoopback || here.length + moved.length > 0;
+    const result = await probes.ask(spec, isHere ? { ...options, needsProof: false } : options, signal);
+    if (signal.aborted)
+      return failed(
+        "timeout",
+        `asking other hosts for ${spec.address} was cancelled, because the time limit was reached`,
+      );
+    return result;
   }
 
   /** In a planned move, the next owner gets the address before the former one removes it. Otherwise there is nothing to prepare. */
@@ -349,31 +321,29 @@ export class AddressAgent implements ResourceAgent {
     if (signal.aborted) return failed("timeout", `preparing ${resource.name} was cancelled before it began`);
     if (!wanted.ok) return failed("error", wanted.problem);
     if (!handover) return await this.status(resource, signal);
-    return await answering(async () => {
-      await this.#identify(wanted.value);
-      const host = await lookAtHost(this.#network);
-      const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
-      const [held] = here;
-      const placement = await this.#place(wanted.value, host, held);
-      const obstacle =
-        (moved[0] && heldElsewhere(wanted.value, moved[0])) ??
-        (isOnLoopback ? ALSO_ON_LOOPBACK : undefined) ??
-        (held !== undefined && this.#isOfMachine(held, host)
-          ? isMachineAddress(held)
-          : linkObstacle(placement));
-      if (obstacle !== undefined) {
-        const name = placement.ok ? placement.link.name : (wanted.value.interface ?? "");
-        moves.logObstacle({ address: wanted.value.address, interface: name }, obstacle);
-      }
-      if (obstacle !== undefined || !placement.ok) return await this.status(resource, signal);
-      const { spec } = placement;
-      if (held !== undefined && !moves.isSilent(scopedAddress(spec))) await moves.release(spec);
-      else if (await moves.prepare(spec)) {
-        this.#started.set(scopedAddress(spec), "added");
-        void endLostConnections(this.#network, scopedAddress(spec), this.#log);
-      }
-      return await this.status(resource, signal);
-    });
+    await this.#identify(wanted.value);
+    const host = await lookAtHost(this.#network);
+    const { here, moved, isOnLoopback } = findAddress(wanted.value, host);
+    const [held] = here;
+    const placement = await this.#place(wanted.value, host, held);
+    const obstacle =
+      (moved[0] && heldElsewhere(wanted.value, moved[0])) ??
+      (isOnLoopback ? ALSO_ON_LOOPBACK : undefined) ??
+      (held !== undefined && this.#isOfMachine(held, host)
+        ? isMachineAddress(held)
+        : linkObstacle(placement));
+    if (obstacle !== undefined) {
+      const name = placement.ok ? placement.link.name : (wanted.value.interface ?? "");
+      moves.logObstacle({ address: wanted.value.address, interface: name }, obstacle);
+    }
+    if (obstacle !== undefined || !placement.ok) return await this.status(resource, signal);
+    const { spec } = placement;
+    if (held !== undefined && !moves.isSilent(scopedAddress(spec))) await moves.release(spec);
+    else if (await moves.prepare(spec)) {
+      this.#started.set(scopedAddress(spec), "added");
+      void endLostConnections(this.#network, scopedAddress(spec), this.#log);
+    }
+    return await this.status(resource, signal);
   }
 
   async #remarks(resource: ResourceSpec): Promise<readonly string[]> {
@@ -483,15 +453,6 @@ function heldElsewhere(wanted: WantedAddress, held: HeldAddress): string {
     `${wanted.address} is already on ${held.interface} of this node instead of ${wanted.interface}; ` +
     `remove it there with ${advised`ip address del ${held.address}/${held.prefixLength} dev ${held.interface}`}`
   );
-}
-
-/** Converts errors of the network into results. */
-async function answering(operation: () => Promise<OperationResult>): Promise<OperationResult> {
-  try {
-    return await operation();
-  } catch (error) {
-    return isInterfaceMissing(error) ? failed("not-here", errorText(error)) : programNotStarted(error);
-  }
 }
 
 function absentWithoutInterface(error: unknown): "absent" {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { judgeLoss } from "./host-changes.js";
-import { ADDRESS_LIMITS, AddressConfig } from "./address-timing.js";
+import { ADDRESS_LIMITS, AddressOptions, withTimes } from "./address-timing.js";
 import { judgeClaim, type ClaimVerdict, type Contest } from "./contested-address.js";
 
 describe("an address that another program removes", () => {
@@ -51,10 +51,10 @@ describe("a contest for an address between two hosts", () => {
 });
 
 describe("the configuration of agent-ipaddr", () => {
-  const validate = (value: unknown) => AddressConfig["~standard"].validate(value);
+  const validate = (value: unknown) => AddressOptions["~standard"].validate(value);
 
   it.each([
-    [undefined, { deadMs: 30_000 }],
+    [undefined, {}],
     [{ deadMs: 3000 }, { deadMs: 3000 }],
     [
       { deadMs: 3000, drainMs: 0 },
@@ -66,6 +66,12 @@ describe("the configuration of agent-ipaddr", () => {
     ],
   ])("accepts %j", (given, value) => {
     expect(validate(given)).toEqual({ value, typed: true });
+  });
+
+  it("has a lease and a guard that act before the cluster's deadtime, unless they are turned off", () => {
+    const timings = { keepaliveMs: 1000, deadMs: 8000 };
+    expect(withTimes({}, timings)).toEqual({ deadMs: 8000, leaseMs: 5000, guardMs: 6800 });
+    expect(withTimes({ leaseMs: "off", guardMs: "off" }, timings)).toEqual({ deadMs: 8000 });
   });
 
   it.each([

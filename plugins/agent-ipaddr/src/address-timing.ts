@@ -1,6 +1,7 @@
 // The timing of held addresses: the times that the daemon sets for its cluster, and fixed limits.
 import type { StandardSchema } from "@systole/sdk";
 import * as v from "valibot";
+import { automaticGuard, automaticLease, type Timings } from "@systole/sdk/internal/address-times";
 
 export interface AddressConfig {
   /** The kernel removes an address that was not renewed for this long. A multiple of 1000. Absent: addresses have no lease. */
@@ -37,16 +38,42 @@ const DRAIN = `must be a number from 0 to ${MAX_DRAIN_MS}`;
 const Positive = v.pipe(v.number(POSITIVE), v.finite(POSITIVE), v.gtValue(0, POSITIVE));
 const Flag = v.exactOptional(v.boolean("must be true or false"));
 
-export const AddressConfig: StandardSchema<AddressConfig> = v.pipe(
+/** As it is written. The times that it leaves out follow those of the cluster. */
+export interface AddressOptions extends Omit<AddressConfig, "leaseMs" | "guardMs" | "deadMs"> {
+  readonly leaseMs?: number | "off";
+  readonly guardMs?: number | "off";
+  readonly deadMs?: number;
+}
+
+/** `timings`: those of the cluster, if there is one. */
+export function withTimes(options: AddressOptions, timings: Timings | undefined): AddressConfig {
+  const {
+    leaseMs = timings && automaticLease(timings),
+    guardMs = timings && automaticGuard(timings),
+    deadMs = timings?.deadMs ?? DEFAULT_DEAD_MS,
+    ...others
+  } = options;
+  return {
+    ...others,
+    deadMs,
+    ...(typeof leaseMs === "number" && { leaseMs }),
+    ...(typeof guardMs === "number" && { guardMs }),
+  };
+}
+
+const orOff = (time: v.GenericSchema<number>) =>
+  v.exactOptional(v.lazy((written) => (written === "off" ? v.literal("off") : time)));
+
+export const AddressOptions: StandardSchema<AddressOptions> = v.pipe(
   v.optional(v.unknown(), {}),
   // valibot takes a list for an object.
   v.check((value) => !Array.isArray(value), OBJECT),
   v.strictObject(
     {
-      leaseMs: v.exactOptional(v.pipe(Positive, v.multipleOf(SECOND_MS, LEASE))),
+      leaseMs: orOff(v.pipe(Positive, v.multipleOf(SECOND_MS, LEASE))),
       exactLease: Flag,
-      guardMs: v.exactOptional(Positive),
-      deadMs: v.optional(Positive, DEFAULT_DEAD_MS),
+      guardMs: orOff(Positive),
+      deadMs: v.exactOptional(Positive),
       probe: Flag,
       tickle: Flag,
       drainMs: v.exactOptional(

@@ -15,7 +15,6 @@
 // 3. A node that has started an address and has had no answer of the API since then reports an obstacle, so that the group leaves for a node that can, if there is one.
 import {
   type AddressSpec,
-  errorText,
   type Network,
   type OperationOptions,
   type OperationResult,
@@ -332,10 +331,6 @@ async function operate(
 ): Promise<OperationResult> {
   const place = placeOf(resource);
   if (place === undefined) return { ok: false, kind: "error", reason: `${resource.name} is not an address` };
-  try {
-    signal.throwIfAborted();
-    return await work(place);
-  } catch (error) {
-    return { ok: false, kind: signal.aborted ? "timeout" : "error", reason: errorText(error) };
-  }
+  signal.throwIfAborted();
+  return work(place);
 }

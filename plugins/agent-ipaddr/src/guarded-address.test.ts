@@ -1,5 +1,5 @@
 // What happens to an address that the guard process removes because this process is late. Network, guard, clock and pulse are simulated.
-import { SystoleError, type ResourceSpec } from "@systole/sdk";
+import { defineAgent, type ResourceAgent, type ResourceSpec, SystoleError } from "@systole/sdk";
 import { MemoryPulse, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
@@ -22,7 +22,7 @@ describe("a guarded address", () => {
   let clock: VirtualClock;
   let log: RecordingLogger;
   let keeper: AddressKeeper;
-  let agent: AddressAgent;
+  let agent: ResourceAgent;
 
   beforeEach(async () => {
     network = new RecordingNetwork();
@@ -33,7 +33,7 @@ describe("a guarded address", () => {
     log = new RecordingLogger();
     const config = { guardMs: GUARD_MS, deadMs: DEAD_MS };
     keeper = new AddressKeeper({ network, pulse, clock, log, config });
-    agent = new AddressAgent(network, keeper, log);
+    agent = defineAgent(new AddressAgent(network, keeper, log));
     await keeper.start(signal);
     await beat();
     await agent.start(VIP, signal);
@@ -89,7 +89,7 @@ describe("a guarded address", () => {
     handover.ownerMac = "02:00:00:00:00:02";
     const moves = new PlannedMoves({ handover, keeper, clock, log, drainMs: 1000 });
     guard.state = "starting";
-    void new AddressAgent(network, keeper, log, undefined, moves).warm?.(VIP, signal, { handover: true });
+    void new AddressAgent(network, keeper, log, { moves }).warm?.(VIP, signal, { handover: true });
     await beat(KEEPALIVE_MS, 20);
     expect(isHeld()).toBe(false);
     guard.state = "watching";

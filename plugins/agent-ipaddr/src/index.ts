@@ -6,7 +6,6 @@ import {
   Cloud,
   ClusterAccess,
   definePlugin,
-  Logger,
   named,
   Network,
   type PluginHost,
@@ -16,69 +15,41 @@ import {
   token,
 } from "@systole/sdk";
 import { AddressAgent } from "./address-agent.js";
-import { ADDRESS_LIMITS, AddressConfig } from "./address-timing.js";
+import { ADDRESS_LIMITS, AddressOptions, withTimes } from "./address-timing.js";
 import { AddressKeeper, Keeper } from "./address-keeper.js";
 import { CloudAddressAgent } from "./cloud-address-agent.js";
-import { PlannedMoves } from "./planned-move.js";
-import { SummaryLog } from "./summary-log.js";
+import { Log, SummaryLog } from "./summary-log.js";
 import { Tickles } from "./tickles.js";
+import { OptionalParts, Optional } from "./optional-parts.js";
 
-export type { AddressConfig } from "./address-timing.js";
+export type { AddressOptions } from "./address-timing.js";
 export { parseAddressText, type Parsed, type WantedAddress } from "./address-text.js";
-
-/** A part of its own, so that it is stopped with the daemon. It has no `moves` where addresses are not handed over. */
-const Moves = token<Startable & { readonly moves: PlannedMoves | undefined }>("ipaddr-moves", 1);
 
 const InCloud = token<Startable & { readonly agent: CloudAddressAgent }>("ipaddr-cloud", 1);
 
-const Log = token<SummaryLog>("ipaddr-log", 1);
-
-const agentIpaddr = definePlugin({
+export default definePlugin({
   name: "agent-ipaddr",
   version: "1.0.0",
   runtimes: ["node"],
-  config: AddressConfig,
-  register(host, config) {
-    host.provide(Log, "log", { inject: [Logger, Clock], create: (log, clock) => new SummaryLog(log, clock) });
+  config: AddressOptions,
+  register(host, options) {
+    host.provide(Log, "log", { useClass: SummaryLog });
     host.provide(Keeper, "keeper", {
       inject: [Network, Pulse, Clock, Log],
-      create: (network, pulse, clock, log) => new AddressKeeper({ network, pulse, clock, log, config }),
+      create: (network, pulse, clock, log) =>
+        new AddressKeeper({ network, pulse, clock, log, config: withTimes(options, pulse.timings) }),
     });
-    host.provide(Moves, "moves", {
-      inject: [Network, Keeper, Log, Clock],
-      create: ({ handover }, keeper, log, clock) => {
-        const { drainMs = ADDRESS_LIMITS.drainMs } = config;
-        const moves =
-          handover && drainMs > 0 ? new PlannedMoves({ handover, keeper, clock, log, drainMs }) : undefined;
-        return { moves, start: () => Promise.resolve(), stop: async () => await moves?.close() };
-      },
-    });
-    host.provide(AgentCatalogue, "ipaddr", { inject: [], create: () => addressCatalogue });
-    if (config.cloud !== undefined) return provideForCloud(host, config.cloud, config);
-    host.provide(ResourceAgent, "ipaddr", {
-      inject: [Network, Keeper, Log, Clock, Moves],
-      create: (network, keeper, log, clock, { moves }) => {
-        const tickles =
-          config.tickle === false ? undefined : new Tickles({ network, keeper, moves, clock, log });
-        return new AddressAgent(
-          network,
-          keeper,
-          log,
-          config.probe === false ? undefined : clock,
-          moves,
-          tickles,
-        );
-      },
-    });
+    host.provide(AgentCatalogue, "ipaddr", { useValue: addressCatalogue });
+    if (options.cloud !== undefined) return provideForCloud(host, options.cloud, options);
+    host.provide(Optional, "parts", { useClass: OptionalParts });
+    host.provide(ResourceAgent, "ipaddr", { useClass: AddressAgent });
   },
 });
-
-export default agentIpaddr;
 
 function provideForCloud(
   host: PluginHost,
   name: string,
-  { tickle, drainMs = ADDRESS_LIMITS.drainMs }: AddressConfig,
+  { tickle, drainMs = ADDRESS_LIMITS.drainMs }: AddressOptions,
 ): void {
   host.provide(InCloud, "cloud", {
     inject: [named(Cloud, name), ClusterAccess, Network, Keeper, Log, Clock],

@@ -1,5 +1,5 @@
 // The machine's own address, configured for the cluster by mistake, is never removed.
-import type { HeldAddress, Logger } from "@systole/sdk";
+import { defineAgent, type HeldAddress, type Logger, type ResourceAgent } from "@systole/sdk";
 import { beforeEach, expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
 import { RecordingNetwork, idleKeeper } from "./testing/recording-network.js";
@@ -13,11 +13,11 @@ const silent = (): void => undefined;
 const log: Logger = { debug: silent, info: silent, warn: silent, error: silent, child: () => log };
 
 let network: RecordingNetwork;
-let agent: AddressAgent;
+let agent: ResourceAgent;
 beforeEach(() => {
   network = new RecordingNetwork();
   network.held = [OWN];
-  agent = new AddressAgent(network, idleKeeper(network, log), log);
+  agent = defineAgent(new AddressAgent(network, idleKeeper(network, log), log));
 });
 
 it("does not count as a running resource before it is started, and is not removed", async () => {

@@ -1,5 +1,5 @@
 // Each step of a planned move on one node. Network, rules and clock are simulated; `planned-move.lab.test.ts` has real ones.
-import { type ResourceSpec, SystoleError } from "@systole/sdk";
+import { defineAgent, type ResourceSpec, SystoleError } from "@systole/sdk";
 import { MemoryPulse, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { beforeEach, describe, expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
@@ -41,7 +41,7 @@ describe("an address in a planned move", () => {
     const keeper = new AddressKeeper({ network, pulse, clock, log, config });
     await keeper.start(signal);
     const moves = new PlannedMoves({ handover, keeper, clock, log, drainMs: DRAIN_MS });
-    agent = new AddressAgent(network, keeper, log, undefined, moves);
+    agent = defineAgent(new AddressAgent(network, keeper, log, { moves })) as AddressAgent;
   });
 
   const warm = async (options = { handover: true }): Promise<unknown> =>

@@ -1,10 +1,11 @@
 // The probes of an address, and the early takeover that follows them. Network, rules and clock are simulated.
-import type { EchoReply, ResourceSpec } from "@systole/sdk";
+import { defineAgent, type EchoReply, type ResourceSpec } from "@systole/sdk";
 import { RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { expect, it } from "vitest";
 import { AddressAgent } from "./address-agent.js";
 import { PlannedMoves } from "./planned-move.js";
 import { FakeHandover, idleKeeper, RecordingNetwork } from "./testing/recording-network.js";
+import { Probes } from "./probes.js";
 
 const signal = new AbortController().signal;
 const ADDRESS = "10.0.0.100";
@@ -24,7 +25,9 @@ function node({ echoes = true } = {}) {
   });
   const keeper = idleKeeper(network, log);
   const moves = new PlannedMoves({ handover, keeper, clock, log, drainMs: 10_000 });
-  const agent = new AddressAgent(network, keeper, log, clock, moves);
+  const agent = defineAgent(
+    new AddressAgent(network, keeper, log, { probes: new Probes({ network, clock }), moves }),
+  ) as AddressAgent;
   async function probe(needsProof = false) {
     const ticking = setInterval(() => clock.advance(50), 1);
     return await agent

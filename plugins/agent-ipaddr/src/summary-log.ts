@@ -1,6 +1,6 @@
 // A log for events of single addresses, which may come by the thousand. Of each name, the first few within a second are written as they come. One more
 // line stands for all others.
-import type { Clock, Logger, Startable } from "@systole/sdk";
+import { Clock, inject, Logger, type Startable, type Token, token } from "@systole/sdk";
 
 type Fields = Parameters<Logger["info"]>[1];
 type Level = "info" | "warn" | "error";
@@ -24,7 +24,7 @@ export class SummaryLog implements Logger, Startable {
   /** By name of the event. */
   readonly #windows = new Map<string, Window>();
 
-  constructor(log: Logger, clock: Clock) {
+  constructor(@inject(Logger) log: Logger, @inject(Clock) clock: Clock) {
     this.#log = log;
     this.#clock = clock;
   }
@@ -79,3 +79,5 @@ export class SummaryLog implements Logger, Startable {
     this.#log[window.held.level](event, { ...window.held.fields, ...(more > 0 && { more }) });
   }
 }
+
+export const Log: Token<SummaryLog> = token<SummaryLog>("ipaddr-log", 1);

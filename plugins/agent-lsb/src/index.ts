@@ -1,51 +1,31 @@
 // Resource agents for scripts: `heartbeat` for those in resource.d and `lsb` for init scripts.
-import { AgentCatalogue, Clock, definePlugin, Logger, Processes, ResourceAgent } from "@systole/sdk";
-import { SystemdUnits } from "@systole/sdk/node";
+import { AgentCatalogue, Config, definePlugin, inject, Logger, Processes, ResourceAgent } from "@systole/sdk";
 import { InitAgent } from "./init-agent.js";
 import { LsbConfig, ScriptAgent, ScriptCatalogue, scriptEnvironment } from "./script-agent.js";
-import { heartbeatConvention, lsbConvention } from "./status-rule.js";
+import { heartbeatConvention } from "./status-rule.js";
 
-const plugin = definePlugin({
+/** Runs the scripts in resource.d. */
+class HeartbeatAgent extends ScriptAgent {
+  constructor(
+    @inject(Config) config: LsbConfig,
+    @inject(Processes) processes: Processes,
+    @inject(Logger) log: Logger,
+  ) {
+    super(config.resourceDirectory, heartbeatConvention, scriptEnvironment(config), processes, log);
+  }
+}
+
+export default definePlugin({
   name: "agent-lsb",
   version: "1.0.0",
   runtimes: ["node"],
   config: LsbConfig,
-  register(host, config) {
-    const environment = scriptEnvironment(config);
-    host.provide(ResourceAgent, "heartbeat", {
-      inject: [Processes, Logger],
-      create: (processes, log) =>
-        new ScriptAgent(config.resourceDirectory, heartbeatConvention, environment, processes, log),
-    });
-    host.provide(ResourceAgent, "lsb", {
-      inject: [Processes, Logger, Clock],
-      create: (processes, log, clock) => {
-        const scripts = (variables = {}): ScriptAgent =>
-          new ScriptAgent(
-            config.initDirectory,
-            lsbConvention,
-            { ...environment, ...variables },
-            processes,
-            log,
-          );
-        const unredirected = scripts({ SYSTEMCTL_SKIP_REDIRECT: "1" });
-        return new InitAgent(
-          config.initDirectory,
-          scripts(),
-          unredirected,
-          new SystemdUnits(processes, clock, log),
-        );
-      },
-    });
+  register(host, { resourceDirectory, initDirectory }) {
+    host.provide(ResourceAgent, "heartbeat", { useClass: HeartbeatAgent });
+    host.provide(ResourceAgent, "lsb", { useClass: InitAgent });
     host.provide(AgentCatalogue, "heartbeat", {
-      inject: [],
-      create: () => new ScriptCatalogue("heartbeat", config.resourceDirectory),
+      useValue: new ScriptCatalogue("heartbeat", resourceDirectory),
     });
-    host.provide(AgentCatalogue, "lsb", {
-      inject: [],
-      create: () => new ScriptCatalogue("lsb", config.initDirectory),
-    });
+    host.provide(AgentCatalogue, "lsb", { useValue: new ScriptCatalogue("lsb", initDirectory) });
   },
 });
-
-export default plugin;

@@ -1,23 +1,52 @@
 // Runs init scripts. Under systemd most of them only call `systemctl`, and such a script is run as the unit that it stands for.
 import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import type { AgentAction, OperationResult, ResourceAgent, ResourceSpec, StopOptions } from "@systole/sdk";
-import { hasSystemd, type SystemdUnits } from "@systole/sdk/node";
-import type { ScriptAgent } from "./script-agent.js";
+import {
+  type AgentAction,
+  Clock,
+  Config,
+  inject,
+  Logger,
+  type OperationResult,
+  Processes,
+  type ResourceAgent,
+  type ResourceSpec,
+  type StopOptions,
+} from "@systole/sdk";
+import { hasSystemd, SystemdUnits } from "@systole/sdk/node";
+import { type LsbConfig, ScriptAgent, scriptEnvironment } from "./script-agent.js";
+import { lsbConvention } from "./status-rule.js";
 
 /** The libraries that turn the actions of a script into calls of `systemctl`. */
 const REDIRECTS = /^[^#\n]{0,200}\/lib\/lsb\/init-functions|\/lib\/init\/init-d-script/m;
 
 export class InitAgent implements ResourceAgent {
   readonly supports = { announce: false, silentStatus: true };
+  private readonly directory: string;
+  private readonly scripts: ScriptAgent;
+  /** Runs the scripts so that they do not call `systemctl`. */
+  private readonly unredirected: ScriptAgent;
+  private readonly units: SystemdUnits;
 
   constructor(
-    private readonly directory: string,
-    private readonly scripts: ScriptAgent,
-    /** Runs the scripts so that they do not call `systemctl`. */
-    private readonly unredirected: ScriptAgent,
-    private readonly units: SystemdUnits,
-  ) {}
+    @inject(Config) config: LsbConfig,
+    @inject(Processes) processes: Processes,
+    @inject(Logger) log: Logger,
+    @inject(Clock) clock: Clock,
+  ) {
+    const scripts = (variables = {}): ScriptAgent =>
+      new ScriptAgent(
+        config.initDirectory,
+        lsbConvention,
+        { ...scriptEnvironment(config), ...variables },
+        processes,
+        log,
+      );
+    this.directory = config.initDirectory;
+    this.scripts = scripts();
+    this.unredirected = scripts({ SYSTEMCTL_SKIP_REDIRECT: "1" });
+    this.units = new SystemdUnits(processes, clock, log);
+  }
 
   async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     const unit = await this.unit(resource, signal);

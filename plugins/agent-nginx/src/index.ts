@@ -1,32 +1,19 @@
 // The resource agent `nginx`, and its description for `systole agents describe`.
-import {
-  AgentCatalogue,
-  type AgentDescription,
-  Clock,
-  definePlugin,
-  Logger,
-  Processes,
-  ResourceAgent,
-} from "@systole/sdk";
+import { AgentCatalogue, type AgentDescription, definePlugin, ResourceAgent } from "@systole/sdk";
 import { NginxAgent } from "./nginx-agent.js";
 import { NGINX_PARAMETERS } from "./parameters.js";
 
 export { NGINX_PARAMETERS, type ParameterDescription } from "./parameters.js";
 
-const plugin = definePlugin({
+export default definePlugin({
   name: "agent-nginx",
   version: "1.0.0",
   runtimes: ["node"],
   register(host) {
-    host.provide(ResourceAgent, "nginx", {
-      inject: [Processes, Logger, Clock],
-      create: (processes, log, clock) => new NginxAgent(processes, log, clock),
-    });
-    host.provide(AgentCatalogue, "nginx", { inject: [], create: () => nginxCatalogue });
+    host.provide(ResourceAgent, "nginx", { useClass: NginxAgent });
+    host.provide(AgentCatalogue, "nginx", { useValue: nginxCatalogue });
   },
 });
-
-export default plugin;
 
 const DESCRIPTION: AgentDescription = {
   title: "nginx with HTTP checks, warm standby and draining of requests",

@@ -1,13 +1,14 @@
 // The resource agent for nginx: the steps that `ProxyAgent` asks for, its checks by HTTP, and the drains of a stop and of a planned move. It drains by
 // renewing the workers, because nginx's own graceful end closes its sockets first, and would refuse users meanwhile.
 import {
-  type Clock,
+  Clock,
   type FailedOperation,
-  type Logger,
+  inject,
+  Logger,
   type OperationResult,
-  type Processes,
-  type ResourceSpec,
   pause,
+  Processes,
+  type ResourceSpec,
 } from "@systole/sdk";
 import { ProxyAgent, SystemdUnits } from "@systole/sdk/node";
 import { Checks, unservedChecks } from "./http-checks.js";
@@ -47,7 +48,11 @@ export class NginxAgent extends ProxyAgent<Located, Survey> {
   readonly #control: SiteControl;
   readonly #checks: Checks;
 
-  constructor(processes: Processes, log: Logger, clock: Clock) {
+  constructor(
+    @inject(Processes) processes: Processes,
+    @inject(Logger) log: Logger,
+    @inject(Clock) clock: Clock,
+  ) {
     const units = new SystemdUnits(processes, clock, log);
     super("nginx", units, log, clock);
     this.#processes = processes;

@@ -8,7 +8,7 @@ import { describe, expect, it } from "vitest";
 import { idTable, loadCredentials, refusal } from "./sign-on.js";
 import { Allowance } from "./client-socket.js";
 import { frame, FrameReader } from "./socket-frames.js";
-import { facilityNumber } from "./syslog-facility.js";
+import { facilityNumber } from "@systole/sdk/internal/syslog-facility";
 import { holdingOf } from "./answers.js";
 import { LIMITS } from "./api-config.js";
 import { nodeView, SITUATION } from "./testing/quiet-cluster.js";

@@ -5,7 +5,7 @@ import { endianness } from "node:os";
 import { type Field, type Message, textField } from "@systole/sdk";
 import { answer, text } from "./answers.js";
 import type { AccessRule, ApiConfig } from "./api-config.js";
-import { facilityNumber } from "./syslog-facility.js";
+import { facilityNumber } from "@systole/sdk/internal/syslog-facility";
 
 export interface SignOn {
   /** The client's name, or the pid of a casual client. */

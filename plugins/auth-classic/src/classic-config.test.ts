@@ -1,5 +1,5 @@
 // A wrong configuration is refused with the path of the wrong field, and its content is never quoted.
-import { Authenticator, type PluginHost } from "@systole/sdk";
+import { Authenticator, type Registry } from "@systole/sdk";
 import { describe, expect, it } from "vitest";
 import plugin, { ClassicAuthenticator, ClassicConfig } from "./index.js";
 
@@ -78,17 +78,17 @@ describe("the configuration of auth-classic", () => {
 describe("the plugin auth-classic", () => {
   it("provides the authenticator `classic`, created from its configuration", () => {
     const offers: { readonly port: string; readonly name: string; readonly made: unknown }[] = [];
-    const host: PluginHost = {
+    const host: Registry = {
       provide(port, name, provider) {
         const create = provider.create as () => unknown;
         offers.push({ port: port.port, name, made: create() });
       },
     };
-    (plugin.register as (host: PluginHost, config: ClassicConfig) => void)(host, {
+    (plugin.register as (host: Registry, config: ClassicConfig) => void)(host, {
       sign: 1,
       keys: [{ index: 1, method: "crc" }],
     });
-    expect(plugin).toMatchObject({ kind: "systole.plugin", name: "auth-classic", runtimes: ["node"] });
+    expect(plugin()).toMatchObject({ kind: "systole.plugin", name: "auth-classic", runtimes: ["node"] });
     expect(offers).toEqual([
       { port: Authenticator.port, name: "classic", made: expect.any(ClassicAuthenticator) },
     ]);

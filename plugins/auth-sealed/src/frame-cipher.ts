@@ -13,10 +13,10 @@ import {
   KEY_BYTES,
   KEY_ID_BYTES,
   type KeyRing,
+  MAX_NODE_KEYS,
   type PublicKey,
   type SecretKey,
-} from "./node-keys.js";
-import { MAX_NODE_KEYS } from "./sealed-limits.js";
+} from "@systole/sdk/internal/node-keys";
 
 export const TAG_BYTES = 16;
 export const CHALLENGE_BYTES = 8;

@@ -1,7 +1,7 @@
 // An attacker on the network: recorded, changed or forged frames never become messages.
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { SecretKey } from "./node-keys.js";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { SealedCluster, twoNodes } from "./testing/sealed-cluster.js";
 
 let cluster: SealedCluster;

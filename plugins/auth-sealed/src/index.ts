@@ -2,7 +2,6 @@
 import { Clock, definePlugin, Logger, Sealer } from "@systole/sdk";
 import { SealedConfig, SealedFrames } from "./sealed-frames.js";
 
-export * from "./keys.js";
 export { SealedConfig } from "./sealed-frames.js";
 export { SealedFrames } from "./sealed-frames.js";
 

@@ -1,7 +1,7 @@
 // Keys are replaced, modes are changed and keys are revoked while nodes exchange messages.
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { SealMode } from "@systole/sdk";
-import { SecretKey } from "./node-keys.js";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { rotationState } from "./key-rotation.js";
 import { SealedCluster, twoNodes } from "./testing/sealed-cluster.js";
 

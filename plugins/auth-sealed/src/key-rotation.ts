@@ -1,9 +1,9 @@
 // Replaces the keys of nodes without losing frames: the new key is first added on all nodes, then used, and then the old one is removed. Keys are
 // written to disk before they are announced or used.
 import type { Clock, KeyStep, Logger } from "@systole/sdk";
-import type { KeyDirectory } from "./key-directory.js";
-import { type KeyRing, PublicKey, SecretKey } from "./node-keys.js";
-import { MAX_NODE_KEYS, RETIRE_AFTER_MS } from "./sealed-limits.js";
+import type { KeyDirectory } from "@systole/sdk/internal/key-directory";
+import { type KeyRing, MAX_NODE_KEYS, PublicKey, SecretKey } from "@systole/sdk/internal/node-keys";
+import { RETIRE_AFTER_MS } from "./sealed-limits.js";
 
 export interface OwnKeysInit {
   readonly directory: KeyDirectory;

@@ -27,11 +27,17 @@ import {
   readNotice,
   writeNotice,
 } from "./frame-cipher.js";
-import { KeyDirectory } from "./key-directory.js";
+import { KeyDirectory } from "@systole/sdk/internal/key-directory";
+import {
+  EPOCH_BYTES,
+  KeyRing,
+  MAX_PEERS,
+  type PublicKey,
+  type SecretKey,
+} from "@systole/sdk/internal/node-keys";
 import { OwnKeys, PeerKeys, type RotationState } from "./key-rotation.js";
-import { EPOCH_BYTES, KeyRing, type PublicKey, type SecretKey } from "./node-keys.js";
 import { obstacleTo, PeerRecord, ReplayWindow } from "./peer-session.js";
-import { GREETING_BURST, GREETING_PAUSE_MS, MAX_PEERS, REVOKED_PAUSE_MS } from "./sealed-limits.js";
+import { GREETING_BURST, GREETING_PAUSE_MS, REVOKED_PAUSE_MS } from "./sealed-limits.js";
 
 const Path = v.pipe(v.string("must be a path"), v.startsWith("/", "must be an absolute path"));
 

@@ -1,13 +1,5 @@
 // The limits of sealed frames.
 
-/** The most receivers of a frame. Equal to the largest number of nodes in a cluster. */
-export const MAX_PEERS = 100;
-/** The most keys of one node at a time: the one in use and the one that replaces it. */
-export const MAX_NODE_KEYS = 2;
-/** The most revoked keys that are remembered. */
-export const MAX_REVOKED = 200;
-/** The largest size of a key file. */
-export const MAX_KEY_FILE_BYTES = 64 * 1024;
 /** How many later frames of the same sender may arrive before a frame that is still accepted. A multiple of 32. */
 export const REPLAY_WINDOW = 4096;
 /** The most messages of one sender that are held until its run is proven to be alive. */

@@ -13,7 +13,7 @@ import {
 } from "@systole/sdk";
 import * as v from "valibot";
 import { FrameCipher, overheadOf, readFrame, readNotice, writeNotice } from "./frame-cipher.js";
-import { EPOCH_BYTES, KeyRing, PublicKey, SecretKey } from "./node-keys.js";
+import { EPOCH_BYTES, KeyRing, PublicKey, SecretKey } from "@systole/sdk/internal/node-keys";
 import { PeerSession, type SavedSession } from "./peer-session.js";
 
 /** `secretKey` is in base64. */

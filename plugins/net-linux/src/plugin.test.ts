@@ -4,7 +4,7 @@ import netLinux from "./index.js";
 
 describe("the plugin net-linux", () => {
   it("runs on Node", () => {
-    expect(netLinux).toMatchObject({ kind: "systole.plugin", name: "net-linux", runtimes: ["node"] });
+    expect(netLinux()).toMatchObject({ kind: "systole.plugin", name: "net-linux", runtimes: ["node"] });
   });
 });
 

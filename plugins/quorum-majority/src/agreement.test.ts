@@ -4,7 +4,7 @@ import { MemoryStore, RecordingLogger, VirtualClock } from "@systole/sdk/testkit
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Attempt, attemptOf, isBlank, BallotStore, union, wins } from "./electorate.js";
-import type { TieBreaker } from "./majority.js";
+import type { TieBreaker } from "@systole/sdk/internal/votes";
 import type { Ballot, Electorate } from "./majority-messages.js";
 
 const NAMES = ["alpha", "bravo", "charlie", "delta", "echo"];

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import type { QuorumAnswer, QuorumQuestion } from "@systole/sdk";
 import { RememberingMajority } from "./remembering-majority.js";
 import { DividedCluster, type NodeServices, type TestQuorum } from "./testing/divided-cluster.js";
-import { countVotes, votesOf, type TieBreaker } from "./majority.js";
+import { countVotes, votesOf, type TieBreaker } from "@systole/sdk/internal/votes";
 
 const WINDOW_MS = 1000;
 const RUNS = Number(process.env["QUORUM_RUNS"] ?? 40);

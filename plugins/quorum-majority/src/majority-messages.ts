@@ -2,7 +2,7 @@
 import { type Clock, type ClusterAccess, textField, textMessage, parsedJson } from "@systole/sdk";
 import * as v from "valibot";
 import { MAX_NAMES, MAX_OPEN, MAX_WEIGHT, MAX_MESSAGE_CHARACTERS } from "./majority-config.js";
-import type { Votes } from "./majority.js";
+import type { Votes } from "@systole/sdk/internal/votes";
 
 export interface Electorate {
   /** Increases with each attempt to change the electorate. */

@@ -4,7 +4,7 @@ import { contractFor, runCase, type QuorumSubject, type SubjectSource } from "@s
 import type { MajorityConfig } from "./majority-config.js";
 import { RememberingMajority } from "./remembering-majority.js";
 import { DividedCluster, type NodeServices } from "./testing/divided-cluster.js";
-import type { TieBreaker } from "./majority.js";
+import type { TieBreaker } from "@systole/sdk/internal/votes";
 
 const FIVE = ["alpha", "bravo", "charlie", "delta", "echo"];
 const WINDOW_MS = 2000;

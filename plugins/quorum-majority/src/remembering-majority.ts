@@ -22,7 +22,8 @@ import {
   WEIGHT,
 } from "./majority-config.js";
 import { type Attempt, attemptOf, BLANK, isBlank, BallotStore, same, union, wins } from "./electorate.js";
-import { lowest, Majority, sameVotes, type TieBreaker, type Votes, votesOf } from "./majority.js";
+import { Majority } from "./majority.js";
+import { lowest, sameVotes, type TieBreaker, type Votes, votesOf } from "@systole/sdk/internal/votes";
 import { type Ballot, type Electorate, Peers, type MajorityMessage } from "./majority-messages.js";
 
 export interface RememberingInit {

@@ -1,7 +1,7 @@
 // The rules for counting votes: weights, tie breakers, and at most one winning side.
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { countVotes, votesOf, type Count, type TieBreaker } from "./majority.js";
+import { countVotes, votesOf, type Count, type TieBreaker } from "@systole/sdk/internal/votes";
 
 const FOUR = ["alpha", "bravo", "charlie", "delta"];
 

@@ -12,7 +12,7 @@ import {
   isEncrypted,
   prefixProblem,
   readBrokerUrl,
-} from "./broker-names.js";
+} from "@systole/sdk/internal/broker-names";
 import type { Credentials } from "./mqtt-connection.js";
 import {
   DEFAULT_ANSWER_MS,

@@ -1,6 +1,6 @@
 // The URL of a broker: its parts, and the corrections for invalid ones.
 import { describe, expect, it } from "vitest";
-import { isEncrypted, readBrokerUrl, shortName } from "./broker-names.js";
+import { isEncrypted, readBrokerUrl, shortName } from "@systole/sdk/internal/broker-names";
 
 const read = (text: string) => {
   const result = readBrokerUrl(text);

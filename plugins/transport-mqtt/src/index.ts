@@ -4,7 +4,6 @@ import { MqttConfig, readCredentials } from "./broker-config.js";
 import { BrokerQuorum, MqttTransport } from "./mqtt-transport.js";
 
 export type { MqttConfig, MqttConfigInput } from "./broker-config.js";
-export * from "./names.js";
 
 export default definePlugin({
   name: "transport-mqtt",

@@ -2,7 +2,7 @@
 // explains why the connection ended. The mqtt package must neither queue nor reconnect here, because `MqttTransport` does that.
 import { errorText, waitFor } from "@systole/sdk";
 import type { IClientOptions, IConnackPacket, MqttClient } from "mqtt";
-import type { BrokerAddress, Topics } from "./broker-names.js";
+import type { BrokerAddress, Topics } from "@systole/sdk/internal/broker-names";
 import {
   MAX_FRAME_BYTES,
   MAX_PACKET_BYTES,

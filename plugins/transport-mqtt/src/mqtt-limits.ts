@@ -34,8 +34,4 @@ export const DEFAULT_KEEPALIVE_SECONDS = 5;
 /** Default of `answerMs`, the same as for the quorum `ping`. */
 export const DEFAULT_ANSWER_MS = 300;
 
-/** With the levels for cluster and node, a topic then has seven slashes, which is the limit of AWS IoT Core. */
-export const MAX_PREFIX_LEVELS = 6;
-export const MAX_PREFIX_CHARACTERS = 128;
-export const MAX_CLUSTER_CHARACTERS = 64;
 export const MAX_CLIENT_ID_CHARACTERS = 128;

@@ -22,7 +22,7 @@ import {
   shortName,
   type Topics,
   topicsOf,
-} from "./broker-names.js";
+} from "@systole/sdk/internal/broker-names";
 import {
   type BrokerMessage,
   Connection,

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { BackOff } from "./mqtt-transport.js";
 import { type EndingFacts, endingOf, classifyMessage, PacketGauge } from "./mqtt-connection.js";
 import { MAX_FRAME_BYTES, RECONNECT_PAUSES, STEADY_AFTER_MS } from "./mqtt-limits.js";
-import { clusterProblem, isFitForTopic, prefixProblem, topicsOf } from "./broker-names.js";
+import { clusterProblem, isFitForTopic, prefixProblem, topicsOf } from "@systole/sdk/internal/broker-names";
 
 describe("topics", () => {
   const topics = topicsOf("site/systole", "shop", "alpha");

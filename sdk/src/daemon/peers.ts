@@ -3,8 +3,8 @@ import { type Token, token } from "@systole/core/ports";
 
 /** Answers in the daemon of each node. Only the same plugin can call it. */
 export interface PeerService {
-  /** Users who may only read the status may call it too. */
-  readonly forReaders?: boolean;
+  /** Users who may only read the status may call it too: always, or with some inputs. */
+  readonly forReaders?: boolean | ((input: unknown) => Promise<boolean>);
   /** `input` may come from another version of the plugin. `from`: the calling node. The caller receives the message of an error. */
   answer(input: unknown, signal: AbortSignal, from: string): Promise<unknown>;
 }

@@ -1,5 +1,5 @@
 /** Runs plugins as functions in a cloud with `serve`, and calls such functions from plugins of the daemon. @packageDocumentation */
-export { service, type Service } from "./plugin-hosting.js";
+export { service, type Service } from "./host-services.js";
 export {
   asCloudAnswer,
   asFenceResult,

@@ -110,8 +110,8 @@ describe("serve", () => {
     });
     serveFunction(needsProcesses);
     expect(await callFunction(start)).toMatchObject({ reason: "it answers with HTTP 500" });
-    expect(logged.join()).toContain("wants processes@");
-    expect(logged.join()).toContain("pass it to serve, as services");
+    expect(logged.join()).toContain("wants processes");
+    expect(logged.join()).toContain("pass it to serve, under `services`");
   });
 
   it("answers events of AWS Lambda", async () => {

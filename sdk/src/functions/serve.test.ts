@@ -46,7 +46,11 @@ describe("a plugin in a function", () => {
   it("aborts an operation at the deadline of the call, and refuses a call after its deadline", async () => {
     serveFunction();
     const slow = { ...start, resource: { ...resource, parameters: { colour: "slow" } } };
-    expect(await callFunction(slow, {}, 1000)).toEqual({ ok: false, kind: "timeout", reason: "too slow" });
+    expect(await callFunction(slow, {}, 1000)).toEqual({
+      ok: false,
+      kind: "timeout",
+      reason: "too slow (in start of the plugin lamp)",
+    });
     expect(await callFunction(start, {}, -1)).toMatchObject({ kind: "stale" });
     expect(calls).toEqual([]);
   });

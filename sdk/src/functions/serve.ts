@@ -27,7 +27,8 @@ import {
 import { RealClock } from "../real-clock.js";
 import { FUNCTION_PURPOSE, MAX_CLUSTERS, isReadOnly, parseFunctionCall } from "./function-protocol.js";
 import { type FunctionServices, performCall } from "./perform-call.js";
-import { isPart, ProvidedServices, register, type Service, service, validConfig } from "./plugin-hosting.js";
+import { type Service, service } from "./host-services.js";
+import { composeOne, lifecycleParts } from "@systole/core/plugin-alone";
 
 export interface ServeOptions {
   /** Returns the plugin's configuration for a cluster. Default: the JSON in `SYSTOLE_CONFIG`, if it is set. */
@@ -218,20 +219,24 @@ async function pluginServices(
   given: readonly Service[],
 ): Promise<FunctionServices> {
   const all = [...given, service(Clock, new RealClock()), service(Logger, consoleLogger)];
-  const provided = new ProvidedServices(all, "which a function does not have: pass it to serve, as services");
-  register(plugin, provided, await validConfig(plugin, config));
+  const alone = await composeOne(
+    { plugin, with: config },
+    all,
+    "In a function, pass it to serve, under `services`.",
+  );
   const started = new Map<object, Promise<void>>();
+  const names = ({ id }: Token<unknown>): readonly string[] =>
+    alone.declarations.flatMap(({ token, name }) => (token.id === id ? name : []));
   return {
-    names: (port) => provided.names(port),
+    names,
     async get<Port>(port: Token<Port>, name: string) {
-      const made = provided.make(port, name);
-      if (made === undefined) return undefined;
-      const instance = made.instance as Port & object;
-      if (isPart(port, instance)) {
-        const start = started.get(instance) ?? instance.start(new AbortController().signal);
-        started.set(instance, start);
+      if (!names(port).includes(name)) return undefined;
+      const instance = alone.make(port, name) as Port;
+      for (const { part } of lifecycleParts(alone.made()).filter((one) => one.part === instance)) {
+        const start = started.get(part) ?? part.start(new AbortController().signal);
+        started.set(part, start);
         await start.catch((cause: unknown) => {
-          started.delete(instance);
+          started.delete(part);
           throw cause;
         });
       }

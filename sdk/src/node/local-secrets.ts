@@ -1,6 +1,8 @@
 // Where secrets are on a machine: in its files, and in the environment.
 import { type Files, LOCAL_FILES, utf8Text } from "@systole/core/files";
-import type { SecretPlaces } from "../secrets.js";
+import { readSecret, type SecretPlaces, type SecretSource } from "../secrets.js";
+import { isRecord, type StandardSchema } from "@systole/core/ports";
+import { schemaOf } from "../schemas.js";
 
 /** `LOCAL_SECRETS` and `LOCAL_KEYS` with other files and variables. */
 export function secretsOn(
@@ -26,3 +28,21 @@ export const LOCAL_SECRETS: SecretPlaces = secretsOn(LOCAL_FILES, process.env).p
 
 /** For a key whose file is copied to the other side. It is read as UTF-8 and not tidied, so that every release gets the same key from it. */
 export const LOCAL_KEYS: SecretPlaces = secretsOn(LOCAL_FILES, process.env).keys;
+
+/** A password or key. It is not part of this object, so a log of the configuration does not show it. */
+export interface Secret {
+  /** Reads it again at each call. Throws `SECRET_UNREADABLE`. */
+  read(): Promise<string>;
+}
+
+/** The schema of a secret, for `fields`. The operator writes `{ file: PATH }`, `{ env: NAME }`, or the secret itself. */
+export function secret(): StandardSchema<Secret> {
+  return schemaOf((written) => {
+    const [only, ...others] = isRecord(written) ? Object.entries(written) : [];
+    const [key, place] = others.length === 0 && only !== undefined ? only : [];
+    const isPlace = typeof place === "string" && (key === "env" || (key === "file" && place.startsWith("/")));
+    if (!isPlace && typeof written !== "string")
+      throw new Error("write `{ file: /FULL/PATH }`, `{ env: NAME }`, or the secret itself in quotes");
+    return { read: () => readSecret(written as SecretSource, LOCAL_SECRETS) };
+  });
+}

@@ -85,7 +85,7 @@ export const clusterValuesContract: readonly ContractCase<ClusterValuesSubject>[
     id: "refuses",
     name: "answers `not-done` to a write that is too long or already cancelled",
     async run({ one }) {
-      expectEqual(await attempt(one, 0, "x".repeat(4097)), "not-done", "a long value");
+      expectEqual(await attempt(one, 0, "x".repeat(32_769)), "not-done", "a long value");
       expectEqual(await attempt(one, 0, "a", "k".repeat(256)), "not-done", "a long key");
       expectEqual(await attempt(one, 0, "a", KEY, AbortSignal.abort()), "not-done", "a cancelled write");
       expectEqual(await read(one), { version: 0 }, "the key afterwards");

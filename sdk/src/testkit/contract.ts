@@ -1,6 +1,8 @@
 // Runs the contract of a port on an implementation. A contract is a list of cases, so that any test runner can run them.
-import { errorText } from "@systole/core/ports";
+import { errorText, faultText, type Token } from "@systole/core/ports";
 import { CASE_TIMEOUT_MS } from "./case-limit.js";
+import { isStartable } from "@systole/core/plugin-alone";
+import type { TestHostOptions } from "./test-host.js";
 
 /** `Subject` is what the case tests: an implementation of the port with the means to observe and disturb it. */
 export interface ContractCase<Subject> {
@@ -23,12 +25,23 @@ export interface Contract<Subject> {
   readonly cases: readonly ContractCase<Subject>[];
   /** Returns what a subject offers, by the names in `needs` of the cases. Derived from `supports` and the optional fields of the subject. */
   offers(subject: Subject): readonly string[];
+  /** The providers in a subject that its cases do not start themselves. Those with `start` and `stop` are started before each case. */
+  parts?(subject: Subject): readonly unknown[];
 }
+
+/**
+ * Returns a new provider of the plugin under test, which is registered and composed as in the daemon. What the provider needs is started. `options` replace
+ * those of the test.
+ */
+export type Provide = <Port>(
+  port: Token<Port>,
+  options?: TestHostOptions & { readonly name?: string },
+) => Promise<Port>;
 
 /** Creates a new subject for each case of a contract. */
 export interface SubjectSource<Subject> {
-  /** Returns a new implementation in a new environment. */
-  open(): Promise<Subject> | Subject;
+  /** Returns a new implementation in a new environment. `provide` needs `testContract` or `systole plugin test`. */
+  open(provide: Provide): Promise<Subject> | Subject;
   /** Releases everything that `open` has opened. Called after each case, even if the case has failed. */
   close?(subject: Subject): Promise<void> | void;
   /** A case that takes longer has failed. Only calls that must end soon, such as aborted ones, have a shorter limit. Default 60000. */
@@ -92,19 +105,39 @@ async function runOnSubject<Subject>(
 ): Promise<Pick<CaseResult, "outcome" | "reason">> {
   const timeoutMs = source.timeoutMs ?? CASE_TIMEOUT_MS;
   try {
-    const subject = await within(timeoutMs, "opening a subject", async () => source.open());
+    const subject = await within(timeoutMs, "opening a subject", async () => source.open(withoutPlugin));
+    const parts = (contract.parts?.(subject) ?? []).filter(isStartable);
     try {
       const needs = missing(contractCase, contract.offers(subject));
       if (needs.length > 0) return { outcome: "not-applicable", reason: `needs ${needs.join(", ")}` };
+      for (const part of parts)
+        await within(timeoutMs, "the start", () => part.start(new AbortController().signal));
       await within(timeoutMs, "the case", () => contractCase.run(subject, timeoutMs));
     } finally {
       const closeMs = Math.max(timeoutMs, CLOSE_TIMEOUT_MS);
-      await within(closeMs, "closing the subject", async () => source.close?.(subject));
+      await within(closeMs, "closing the subject", async () => {
+        try {
+          for (const part of parts) await part.stop(new AbortController().signal);
+        } finally {
+          await source.close?.(subject);
+        }
+      });
     }
     return { outcome: "passed" };
   } catch (thrown) {
-    return { outcome: "failed", reason: errorText(thrown) };
+    return { outcome: "failed", reason: reasonOf(thrown) };
   }
+}
+
+const withoutPlugin: Provide = () =>
+  Promise.reject(new Error("`provide` needs the plugin; run the contract with testContract"));
+
+/** A failed expectation has no line of the plugin, but its cause may. */
+function reasonOf(thrown: unknown): string {
+  const cause = thrown instanceof Error && thrown.cause instanceof Error ? thrown.cause : thrown;
+  const isOfContract =
+    cause instanceof Error && /^\s+at .*/m.exec(cause.stack ?? "")?.[0].includes("/testkit/");
+  return errorText(thrown) + (isOfContract ? "" : faultText(cause).slice(errorText(cause).length));
 }
 
 function missing(

@@ -89,8 +89,15 @@ const CONTRACTS: { readonly [Port in ContractPort]: Contract<ContractSubjects[Po
     version: Authenticator.contract,
     cases: authenticatorContract,
     offers: authenticatorOffers,
+    parts: ({ authenticator, stranger, rotated }) => [authenticator, stranger, rotated],
   },
-  check: { port: Check.port, version: Check.contract, cases: checkContract, offers: () => [] },
+  check: {
+    port: Check.port,
+    version: Check.contract,
+    cases: checkContract,
+    offers: () => [],
+    parts: ({ check }) => [check],
+  },
   "cluster-values": {
     port: ClusterValues.port,
     version: ClusterValues.contract,
@@ -113,6 +120,7 @@ const CONTRACTS: { readonly [Port in ContractPort]: Contract<ContractSubjects[Po
     version: FenceDevice.contract,
     cases: fenceDeviceContract,
     offers: fenceDeviceOffers,
+    parts: ({ device }) => [device],
   },
   membership: {
     port: Membership.port,
@@ -125,6 +133,7 @@ const CONTRACTS: { readonly [Port in ContractPort]: Contract<ContractSubjects[Po
     version: Notifier.contract,
     cases: notifierContract,
     offers: notifierOffers,
+    parts: ({ notifier }) => [notifier],
   },
   quorum: { port: Quorum.port, version: Quorum.contract, cases: quorumContract, offers: quorumOffers },
   "resource-agent": {
@@ -167,7 +176,7 @@ export function contractFor<Port extends ContractPort>(port: Port): Contract<Con
  * export default defineSubjects({
  *   subjects: {
  *     "resource-agent": {
- *       lamp: { open: () => ({ agent: defineAgent(lamp), resource: { name: "lamp", args: [], parameters: {} } }) },
+ *       lamp: { open: async (provide) => ({ agent: await provide(ResourceAgent), resource }) },
  *     },
  *   },
  * });
@@ -179,6 +188,10 @@ export interface PluginSubjects {
    * provider is missing in `subjects`. Absent: the plugin is registered without a configuration.
    */
   readonly config?: unknown;
+  /** That of the second node of `systole plugin dev --two-nodes`. Default: `config`. */
+  readonly peerConfig?: unknown;
+  /** With `provide`, the plugin runs real programs. Otherwise its `Processes` are in memory. */
+  readonly realProcesses?: boolean;
   readonly subjects: {
     readonly [Port in ContractPort]?: Readonly<Record<string, SubjectSource<ContractSubjects[Port]>>>;
   };
@@ -222,7 +235,7 @@ async function runPort<Port extends ContractPort>(
 
 function withTimeout<Subject>(source: SubjectSource<Subject>, timeoutMs: number): SubjectSource<Subject> {
   return {
-    open: () => source.open(),
+    open: (provide) => source.open(provide),
     close: (subject) => source.close?.(subject),
     unavailable: () => source.unavailable?.(),
     timeoutMs,

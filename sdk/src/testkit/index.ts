@@ -19,8 +19,9 @@ export * from "./resource-agent-contract.js";
 export * from "./resource-policy-contract.js";
 export * from "./sealer-contract.js";
 export * from "./store-contract.js";
+export * from "./test-contract.js";
 export * from "./test-host.js";
-export { service, type Service as TestService } from "../functions/plugin-hosting.js";
+export { service, type Service as TestService } from "../functions/host-services.js";
 export * from "./transport-contract.js";
 export * from "@systole/core/virtual-clock";
 

@@ -15,7 +15,7 @@ import { describe, expect, it } from "vitest";
 import { definePlugin } from "../define-plugin.js";
 import { MemoryTransport, MemoryHub } from "./memory-providers.js";
 import { RealClock } from "../real-clock.js";
-import { service } from "../functions/plugin-hosting.js";
+import { service } from "../functions/host-services.js";
 import { TestHost } from "./test-host.js";
 
 const live = new AbortController().signal;
@@ -91,7 +91,7 @@ describe("TestHost", () => {
     const host = await TestHost.boot(plugin, { deadlineMs: 20 });
     await expect(host.start()).rejects.toMatchObject({
       code: "PLUGIN_START_FAILED",
-      message: 'companion "hanging" did not start: start of companion "hanging" did not settle within 20 ms',
+      message: expect.stringMatching(/^companion:hanging .* took longer than 20 ms/),
     });
   });
 
@@ -133,7 +133,7 @@ describe("TestHost", () => {
     });
     await expect(TestHost.boot(needsTransport)).rejects.toMatchObject({
       code: "PLUGIN_UNRESOLVED",
-      message: expect.stringMatching(/^companion "x" wants transport@1, which the test host does not have/),
+      message: expect.stringMatching(/^companion:x .* wants transport.*pass it as in TestHost.boot/),
     });
   });
 

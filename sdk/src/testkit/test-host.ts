@@ -13,24 +13,13 @@ import {
   Processes,
   Pulse,
   SelfReset,
-  type Startable,
   Store,
   SystoleError,
   type Token,
 } from "@systole/core/ports";
-import {
-  failure,
-  isPart,
-  type MadeService,
-  ProvidedServices,
-  register,
-  type Service,
-  service,
-  validConfig,
-} from "../functions/plugin-hosting.js";
+import { type Service, service } from "../functions/host-services.js";
 import { MemoryAttributes } from "../memory-attributes.js";
 import { MemoryClusterValues } from "../memory-cluster-values.js";
-import { expectSettled } from "./expectations.js";
 import {
   MemoryClusterAccess,
   MemoryConfirmations,
@@ -43,6 +32,8 @@ import {
 } from "./memory-services.js";
 import { MemoryNetwork } from "./memory-network.js";
 import { VirtualClock } from "@systole/core/virtual-clock";
+import { composeOne, Lifecycle, lifecycleParts, type MadeService } from "@systole/core/plugin-alone";
+import { RealClock } from "../real-clock.js";
 
 export interface TestHostOptions {
   /** The plugin's configuration, which its schema checks. */
@@ -53,8 +44,7 @@ export interface TestHostOptions {
   readonly deadlineMs?: number;
 }
 
-const ADVICE =
-  "which the test host does not have: pass it, as in TestHost.boot(plugin, { services: [service(Token, value)] })";
+const ADVICE = "In a test, pass it as in TestHost.boot(plugin, { services: [service(Token, value)] }).";
 
 /** A plugin whose services were created, but not started. */
 export class TestHost {
@@ -62,7 +52,7 @@ export class TestHost {
   readonly #made: readonly MadeService[];
   readonly #deadlineMs: number;
   readonly #handles: OpenedHandles;
-  #started: Startable[] = [];
+  #lifecycle: Lifecycle | undefined;
 
   private constructor(
     fakes: TestFakes,
@@ -82,13 +72,13 @@ export class TestHost {
    */
   static async boot(plugin: Plugin, options: TestHostOptions = {}): Promise<TestHost> {
     const fakes = new TestFakes();
-    const services = new ProvidedServices([...(options.services ?? []), ...fakes.services()], ADVICE);
-    const config = await validConfig(plugin, options.config);
+    const services = [...(options.services ?? []), ...fakes.services()];
     const handles = new OpenedHandles();
     try {
-      const made = handles.watch(() => {
-        register(plugin, services, config);
-        return services.makeAll();
+      const made = await handles.watch(async () => {
+        const alone = await composeOne({ plugin, with: options.config }, services, ADVICE);
+        for (const { token, name } of alone.declarations) alone.make(token, name);
+        return alone.made();
       });
       const host = new TestHost(fakes, made, options.deadlineMs ?? 5000, handles);
       handles.endWith(host);
@@ -160,30 +150,19 @@ export class TestHost {
     return only.instance as Port;
   }
 
-  /** Starts all services in the order of their dependencies. If one fails, stops the others and throws `PLUGIN_START_FAILED`. */
-  async start(): Promise<void> {
-    for (const { token, name, instance } of this.#made) {
-      if (!isPart(token, instance)) continue;
-      try {
-        this.#started.push(instance);
-        await this.#bounded(`start of ${token.port} "${name}"`, (signal) => instance.start(signal));
-      } catch (cause) {
-        await this.stop().catch(() => undefined);
-        throw failure("PLUGIN_START_FAILED", `${token.port} "${name}" did not start`, cause);
-      }
-    }
+  /** Starts all services but `except` in the order of their dependencies. If one fails, stops the others and throws `PLUGIN_START_FAILED`. */
+  start(except?: unknown): Promise<void> {
+    const parts = lifecycleParts(this.#made).filter(({ part }) => part !== except);
+    const deadlines = { startMs: this.#deadlineMs, stopMs: this.#deadlineMs, releaseMs: 0 };
+    const lifecycle = (this.#lifecycle = new Lifecycle(parts, new RealClock(), deadlines));
+    return this.watch(() => lifecycle.start(new AbortController().signal));
   }
 
   /** Stops all services in the reverse order. If one fails, stops the others too, and throws `PLUGIN_STOP_FAILED`. */
   async stop(): Promise<void> {
-    const failures: unknown[] = [];
-    const parts = this.#started.toReversed();
-    this.#started = [];
-    for (const part of parts)
-      await this.#bounded("stop", (signal) => part.stop(signal)).catch((cause: unknown) =>
-        failures.push(cause),
-      );
-    if (failures.length > 0) throw failure("PLUGIN_STOP_FAILED", "a service did not stop", failures[0]);
+    const lifecycle = this.#lifecycle;
+    this.#lifecycle = undefined;
+    await this.watch(() => lifecycle?.stop(new AbortController().signal));
   }
 
   /** Runs a function, such as an operation of an agent, so that `leaks` includes everything that it opens. */
@@ -208,19 +187,6 @@ export class TestHost {
         throw new SystoleError("PLUGIN_STOP_FAILED", `After stop there are still ${leaks.join("; ")}.`);
     } finally {
       this.#handles.end();
-    }
-  }
-
-  async #bounded(what: string, call: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    const abort = new AbortController();
-    try {
-      await expectSettled(
-        this.#handles.watch(() => call(abort.signal)),
-        what,
-        this.#deadlineMs,
-      );
-    } finally {
-      abort.abort();
     }
   }
 }

@@ -207,7 +207,7 @@ it("undoes a change on which a node fails after its check, while that node serve
   const { cluster, alpha, bravo, healthy } = await joined(2, (one) => installScript(one, "exporter"));
   const first = fileOf(alpha);
   expectNoLoss(cluster, "alpha");
-  Object.assign(alpha.daemon?.ports.installation.plugins ?? {}, {
+  Object.assign(alpha.daemon?.ports.installation.onDemand ?? {}, {
     "agent-lsb": () => Promise.reject(new Error("its code is gone")),
   });
   expect(await ask(withGroup(bravo, "exporter"), "apply")).toMatchObject(

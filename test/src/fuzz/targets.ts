@@ -16,6 +16,7 @@ import { doors as netLinux } from "@systole/net-linux/doors";
 import { doors as sdk } from "@systole/sdk/doors";
 import { doors as transportMqtt } from "@systole/transport-mqtt/doors";
 import { doors as transportSerial } from "@systole/transport-serial/doors";
+import { doors as wire } from "@systole/wire/doors";
 import { doors as witness } from "@systole/witness/doors";
 
 export interface FuzzTarget {
@@ -44,6 +45,7 @@ export const TARGETS: readonly FuzzTarget[] = [
   ...sdk,
   ...witness,
   ...daemon,
+  ...wire,
   ...apiHeartbeat,
   ...authSealed,
   ...authClassic,

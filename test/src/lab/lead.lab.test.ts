@@ -49,7 +49,7 @@ class Witness {
   /** Each start has the same store and port. */
   async start(): Promise<NodeProgram> {
     const options = ["--listen", this.#listen, "--store", this.#store, "--longest-lease", "4"];
-    const program = new NodeProgram(["daemon/dist/main.js", "witness", ...options], {
+    const program = new NodeProgram(["program/dist/main.js", "witness", ...options], {
       SYSTOLE_WITNESS_SECRET: SECRET,
     });
     await expect.poll(() => program.output).toMatch(/listens on .*\n/);

@@ -11,7 +11,7 @@ const TIMEOUT_MS = 300_000;
 const MANUAL = /^(docs\/.*\.md|((examples|plugins)\/.*\/)?README\.md)$/;
 const IMPORT = /^import [^;"]* from "@systole\/[^"]+"/gm;
 /** An entry point that a sentence or a table names. */
-const MENTION = /`(@systole\/(?!(?:sim|daemon)`)[a-z\d/-]+)`/g;
+const MENTION = /`(@systole\/(?!(?:sim|program)`)[a-z\d/-]+)`/g;
 
 const pages = files.filter(({ path }) => MANUAL.test(path)).map(({ text }) => text);
 const imports = [

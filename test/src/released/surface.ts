@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { runCommandLine } from "@systole/daemon";
 import ts from "typescript";
+import { systole } from "../../../daemon/dist/testkit/command-line.js";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
@@ -23,13 +23,8 @@ export async function surface(): Promise<ReadonlySet<string>> {
 }
 
 async function helpOf(path: readonly string[]): Promise<string> {
-  let text = "";
-  const output = { write: (part: string) => void (text += part), hasColours: false };
-  await runCommandLine(path.length === 0 ? ["help", "--all"] : [...path, "--help"], {
-    out: output,
-    err: output,
-  });
-  return text;
+  const { out, err } = await systole(...(path.length === 0 ? ["help", "--all"] : [...path, "--help"]));
+  return out + err;
 }
 
 /** The lines of a command and of those below it. */

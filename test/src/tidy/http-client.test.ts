@@ -5,7 +5,7 @@ import { sources } from "./repository.js";
 /** The files that may load a module for HTTP, and why. */
 const WITH_HTTP: ReadonlyMap<string, string> = new Map([
   ["core/src/host/http-client.ts", "the client"],
-  ["daemon/src/features/web/web-config.ts", "validates headers"],
+  ["plugins/web/src/web-config.ts", "validates headers"],
   [
     "daemon/src/linux/http.ts",
     "a server, and the drill's probe, which is on a new connection to a given address",
@@ -21,5 +21,5 @@ it("no other file loads a module for HTTP", () => {
     .filter(({ text }) =>
       /"(node:https?|node:http2|undici)"/.test(text.replaceAll(/^import type [^;]*;/gm, "")),
     );
-  expect(loading.map(({ path }) => path).toSorted()).toEqual([...WITH_HTTP.keys()]);
+  expect(loading.map(({ path }) => path).toSorted()).toEqual([...WITH_HTTP.keys()].toSorted());
 });

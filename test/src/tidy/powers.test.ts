@@ -38,7 +38,6 @@ describe("the published code", () => {
 
       "daemon/src/features/plugin/develop-plugin.ts",
       "daemon/src/features/plugin/pack-plugin.ts",
-      "daemon/src/features/wire/sniff.ts",
       "daemon/src/kit/external-command.ts",
       "daemon/src/linux/daemon-host.ts",
       "daemon/src/linux/log.ts",
@@ -53,6 +52,7 @@ describe("the published code", () => {
       "plugins/fence-stonith/src/stonith-config.ts",
       "plugins/net-linux/src/guard/process-guard.ts",
       "plugins/net-linux/src/programs.ts",
+      "plugins/wire/src/sniff.ts",
     ]);
   });
 
@@ -71,7 +71,9 @@ describe("the published code", () => {
 
   it("has no clock and no state in the daemon that the simulator could not replace", () => {
     const found = files(/new Date\(\)|^(export )?(let |const [a-z]\w* = new )/).filter((path) =>
-      /^daemon\/src\/(?!linux\/)/.test(path),
+      /^(daemon|plugins\/(drill|explain|history|reachability|report|simulate|sync|web|wire))\/src\/(?!linux\/)/.test(
+        path,
+      ),
     );
     expect(found).toEqual([
       // Memos of pure functions.

@@ -17,8 +17,8 @@ const BUILT = [
   "core/src/engine/reason.ts",
   "core/src/ports/masking.ts",
   // From the options of root and from escaped secrets, never in the daemon.
-  "daemon/src/features/report/masks.ts",
-  "daemon/src/features/report/commands.ts",
+  "plugins/report/src/masks.ts",
+  "plugins/report/src/commands.ts",
   // From the operator's own CIB, with few repetitions, never in the daemon.
   "plugins/convert/src/pacemaker/cib-locations.ts",
   // From words without quantifiers.

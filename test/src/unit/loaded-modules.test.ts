@@ -9,7 +9,7 @@ import { listingModules, modulesIn } from "../bench/loaded-modules.js";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 // The separate modules: the bundle of daemon/bundle.mjs has no file names.
-const SYSTOLE = join(ROOT, "daemon/dist/main.js");
+const SYSTOLE = join(ROOT, "program/dist/main.js");
 const GUARD = join(ROOT, "plugins/net-linux/dist/guard/guard-program.js");
 const TIMEOUT_MS = 60_000;
 
@@ -28,7 +28,9 @@ const DAEMON = [
   "plugins/",
   "node_modules/pino/",
   "node_modules/koffi/",
-  "sdk/dist/",
+  "sdk/dist/index",
+  "sdk/dist/node/",
+  "sdk/dist/daemon/",
 ];
 
 let directory: string;

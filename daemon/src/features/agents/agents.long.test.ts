@@ -2,7 +2,7 @@
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeEach, expect, it } from "vitest";
-import { runCommandLine } from "../../cli.js";
+import { runCommandLine } from "../../testkit/command-line.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { machine } from "../../testkit/real-machine.js";
 import { recordingTerminal, type RecordingTerminal } from "../../testkit/recording-terminal.js";

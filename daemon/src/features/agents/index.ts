@@ -1,9 +1,14 @@
 // Lists and tests the resource agents of this machine.
-import type { Feature } from "../../node/feature.js";
+import { definePlugin, type Plugin } from "@systole/sdk";
 import { commands } from "./commands.js";
+import { CommandLine } from "../../node/ports.js";
 
-export const agents: Feature = {
+export const agents: Plugin = definePlugin({
   name: "agents",
-  commands,
-  examples: { "agents list": "show the resource agents of this machine" },
-};
+  runtimes: ["node"],
+  register(host) {
+    host.provide(CommandLine, "agents", {
+      useValue: { commands, examples: { "agents list": "show the resource agents of this machine" } },
+    });
+  },
+});

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { advised, commandLine } from "@systole/core/command-lines";
-import { SecretKey } from "@systole/auth-sealed/keys";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import type { ClusterModel } from "@systole/core";
 import { attemptCall, FRAMES_PURPOSE, framesCall } from "@systole/sdk/http";
 import { writeFunctionFolder } from "../../kit/function-folder.js";

@@ -1,5 +1,5 @@
 // The one secret of an arbiter's function, and the node that it describes. This file is bundled into the function.
-import sealer from "@systole/auth-sealed/stored";
+import type { Plugin } from "@systole/core/ports";
 import type { WorkersNodeConfig } from "@systole/core/workers";
 
 export const SECRET_NAME = "SYSTOLE_ARBITER";
@@ -36,7 +36,10 @@ export function stateName({ name, publicKey }: ArbiterSecret): string {
   return `${name}/${publicKey}`;
 }
 
-export function nodeOf({ name, calls, callKey, secretKey, keys, deadMs }: ArbiterSecret): WorkersNodeConfig {
+export function nodeOf(
+  { name, calls, callKey, secretKey, keys, deadMs }: ArbiterSecret,
+  sealer: Plugin,
+): WorkersNodeConfig {
   return {
     node: name,
     nodes: [...Object.keys(keys), name],

@@ -1,7 +1,8 @@
 // The file with the key of the calls to an arbiter: its name, and the task that deletes it on each node when the arbiter has left the cluster.
 import { join } from "node:path";
 import { errorText } from "@systole/core/errors";
-import type { DaemonContext, DaemonTask } from "../../node/peers/service.js";
+import type { DaemonContext } from "../../node/peers/service.js";
+import type { DaemonTask } from "../../node/peers/lazy-providers.js";
 
 export interface Identity {
   readonly name: string;

@@ -1,11 +1,19 @@
 // Checks the configuration.
-import type { Feature } from "../../node/feature.js";
+import { definePlugin, type Plugin } from "@systole/sdk";
 import { commands } from "./commands.js";
+import { CommandLine } from "../../node/ports.js";
 
-export const check: Feature = {
+export const check: Plugin = definePlugin({
   name: "check",
-  commands,
-  examples: { check: "check the configuration, and show what each resource resolves to" },
-};
+  runtimes: ["node"],
+  register(host) {
+    host.provide(CommandLine, "check", {
+      useValue: {
+        commands,
+        examples: { check: "check the configuration, and show what each resource resolves to" },
+      },
+    });
+  },
+});
 
 export const loadCheck = () => import("./check.js");

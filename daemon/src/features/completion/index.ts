@@ -1,5 +1,12 @@
 // Completes commands in a shell.
-import type { Feature } from "../../node/feature.js";
+import { definePlugin, type Plugin } from "@systole/sdk";
 import { commands } from "./commands.js";
+import { CommandLine } from "../../node/ports.js";
 
-export const completion: Feature = { name: "completion", commands };
+export const completion: Plugin = definePlugin({
+  name: "completion",
+  runtimes: ["node"],
+  register(host) {
+    host.provide(CommandLine, "completion", { useValue: { commands } });
+  },
+});

@@ -2,7 +2,6 @@
 import type { Installation } from "../../kit/machine.js";
 import { addOperation, type Commands, haDir, ownName, runDir } from "../../kit/options.js";
 import { jsonText, sanitize } from "../../kit/terminal.js";
-import { Extensions, offersOf, Feature } from "../../node/feature.js";
 import type { HistoryOptions } from "./history.js";
 import type { RollbackOptions } from "./rollback.js";
 import type { ShowOptions } from "./show-config.js";
@@ -21,11 +20,11 @@ const CHANGE = "as `systole config history` names it; the last one unless given"
 
 const keyCommands: Commands = (config, terminal, machine) => {
   const withPluginKeys = async (haDirectory: string): Promise<Installation> => {
-    const { offered } = machine.installation;
-    const added = await offered(Extensions)[0]?.imported(machine, haDirectory, (reason) =>
+    const { importedPlugins } = await import("../../node/plugins/configured-plugins.js");
+    const added = await importedPlugins(machine, haDirectory, (reason) =>
       terminal.err.write(`warning: ${sanitize(reason)}\n`),
     );
-    return { ...machine.installation, offered: offersOf([...offered(Feature), ...(added ?? [])]) };
+    return { ...machine.installation, plugins: [...machine.installation.plugins, ...added] };
   };
   config
     .command("explain")

@@ -1,9 +1,8 @@
 // Tests `systole config explain`.
-import "../../features.js";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { runCommandLine } from "../../cli.js";
+import { runCommandLine } from "../../testkit/command-line.js";
 import { everyKey } from "../../node/config/systole-yaml/schema-keys.js";
 import { systoleYamlSchema } from "../../node/config/systole-yaml/schema.js";
 import { PRESETS } from "../../node/config/timings.js";

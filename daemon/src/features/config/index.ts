@@ -1,9 +1,14 @@
 // Explains the keys of systole.yaml, and shows their values.
-import type { Feature } from "../../node/feature.js";
+import { definePlugin, type Plugin } from "@systole/sdk";
 import { commands } from "./commands.js";
+import { CommandLine } from "../../node/ports.js";
 
-export const config: Feature = {
+export const config: Plugin = definePlugin({
   name: "config",
-  commands,
-  examples: { "config explain KEY": "show what a key of systole.yaml means" },
-};
+  runtimes: ["node"],
+  register(host) {
+    host.provide(CommandLine, "config", {
+      useValue: { commands, examples: { "config explain KEY": "show what a key of systole.yaml means" } },
+    });
+  },
+});

@@ -1,5 +1,4 @@
 // Makes docs/systole-yaml-keys.md from the schema. `npm run test:unit -- keys-page --update` writes it.
-import "../../features.js";
 import { expect, it } from "vitest";
 import type { Schema } from "../../kit/schemas.js";
 import { everyKey } from "../../node/config/systole-yaml/schema-keys.js";

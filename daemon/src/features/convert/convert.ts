@@ -1,5 +1,5 @@
 // `systole convert`: the files of heartbeat, keepalived or Pacemaker become systole.yaml, or systole.yaml becomes heartbeat's three files.
-import type { Converted, Conversion, SourceFile } from "@systole/sdk/daemon";
+import { type Conversion, type Converted, Converter, type SourceFile } from "@systole/sdk/daemon";
 import { randomBytes } from "node:crypto";
 import { join, resolve } from "node:path";
 import { errnoOf, SystoleError } from "@systole/core/errors";
@@ -17,10 +17,11 @@ import { refuseConfiguration } from "../../node/config/problem-text.js";
 import { selfName } from "../../node/config/self-name.js";
 import { parseAuthKeys } from "../../node/config/signing-keys.js";
 import { parseSystoleYaml } from "../../node/config/systole-yaml/parse-systole-yaml.js";
-import { Extensions, Feature } from "../../node/feature.js";
 import type { SourceOptions } from "./sources.js";
 import { toHeartbeat } from "./to-heartbeat.js";
 import { toYaml } from "./to-yaml.js";
+import { offered } from "../../kit/plugins.js";
+import { importedPlugins } from "../../node/plugins/configured-plugins.js";
 
 export interface ConvertOptions extends SourceOptions {
   readonly toHeartbeat?: boolean;
@@ -101,11 +102,9 @@ async function firstConversion(
   sources: readonly SourceFile[],
   around: Conversion,
 ): Promise<Converted> {
-  const { offered } = machine.installation;
-  const configured = await offered(Extensions)[0]?.imported(machine, around.haDirectory, () => undefined);
-  for (const converter of [...(configured ?? []), ...offered(Feature)].flatMap(
-    ({ converters }) => converters?.() ?? [],
-  )) {
+  const configured = await importedPlugins(machine, around.haDirectory, () => undefined);
+  const plugins = [...configured, ...machine.installation.plugins];
+  for (const converter of offered({ plugins }, Converter).values()) {
     const converted = await converter.convert(sources, around);
     if (converted !== undefined) return converted;
   }

@@ -1,9 +1,17 @@
 // Converts the configurations of heartbeat, keepalived and Pacemaker.
-import type { Feature } from "../../node/feature.js";
+import { definePlugin, type Plugin } from "@systole/sdk";
 import { commands } from "./commands.js";
+import { CommandLine } from "../../node/ports.js";
 
-export const convert: Feature = {
+export const convert: Plugin = definePlugin({
   name: "convert",
-  commands,
-  examples: { convert: "write systole.yaml from the files of heartbeat, keepalived or Pacemaker" },
-};
+  runtimes: ["node"],
+  register(host) {
+    host.provide(CommandLine, "convert", {
+      useValue: {
+        commands,
+        examples: { convert: "write systole.yaml from the files of heartbeat, keepalived or Pacemaker" },
+      },
+    });
+  },
+});

@@ -5,9 +5,9 @@ import { KEEPALIVED } from "../../testkit/foreign-files.js";
 import { machine } from "../../testkit/real-machine.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { makeHaDirectory, seedMachine } from "../../testkit/seed-files.js";
-import { parseStep } from "../simulate/commands.js";
-import { simulate } from "../simulate/simulate.js";
-import type { WhatIf } from "../simulate/what-if.js";
+import { parseStep } from "../../../../plugins/simulate/src/commands.js";
+import { simulate } from "../../../../plugins/simulate/src/simulate.js";
+import type { WhatIf } from "../../../../plugins/simulate/src/what-if.js";
 import { convertFiles } from "./convert.js";
 
 it.each([

@@ -7,7 +7,7 @@ import { askNodes } from "../../node/peers/ask-nodes.js";
 import { CLOCKS_APART_MS } from "../../node/peers/cluster-journals.js";
 import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { isOfOneNode } from "../../node/status/alerts.js";
-import type { Comparison } from "../sync/index.js";
+import type { Comparison } from "../../node/service-files/sync.js";
 import type { Finding } from "./daemon-findings.js";
 import type { Examination } from "./examine-node.js";
 

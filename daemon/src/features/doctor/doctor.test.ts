@@ -155,7 +155,12 @@ export default { kind: "systole.plugin", sdk: "1.0.0", name: "checks", runtimes:
       findings.filter(({ name }) => name !== "resource-unfit" && name !== "node-unexamined"),
     ).toMatchObject([
       found,
-      { name: "check-failed", text: "the check throws of the plugin checks has failed: no socket" },
+      {
+        name: "check-failed",
+        text: expect.stringMatching(
+          /^the check throws of the plugin checks has failed: no socket \(in examine .*main.js:2\)$/,
+        ),
+      },
       { name: "check-failed", about: ["odd"] },
       {
         name: "check-failed",

@@ -27,10 +27,10 @@ import { SUBPROCESS_TIMEOUT_MS, type NodeDirectories } from "../../node/peers/no
 import { newFinding } from "../../node/problems/problems.js";
 import { checkCode } from "../../node/status/alerts.js";
 import { riskSentences, risksIn } from "../../node/status/forecast.js";
-import { loadComparison } from "../sync/index.js";
 import { clockOffsets, compareNodes, fileFindings } from "./compare-nodes.js";
 import type { Finding } from "./daemon-findings.js";
 import { Examination, examineNode } from "./examine-node.js";
+import { loadSync } from "../../node/service-files/sync.js";
 
 export { clockOffsets, compareNodes } from "./compare-nodes.js";
 export { Examination, examineNode, packageVersions } from "./examine-node.js";
@@ -95,7 +95,7 @@ export async function clusterFindings(machine: Machine, options: DoctorOptions):
   const examined = examinations.map(({ node }) => node);
   const files =
     examined.length > 1
-      ? await (await loadComparison()).differingFiles(machine, runDir, options.compare)
+      ? ((await (await loadSync(machine))?.differingFiles(machine, runDir, options.compare)) ?? [])
       : [];
   const findings = [
     ...compareNodes(examinations, clocks ?? [], unanswered),

@@ -11,7 +11,6 @@ import { factsOf } from "../../node/config/machine-facts.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
 import { selfName } from "../../node/config/self-name.js";
 import { ownStatus } from "../../node/control/control-client.js";
-import { Feature } from "../../node/feature.js";
 import { PeerAlert } from "../../node/peers/cluster-status.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { checksOf, type NamedCheck } from "../../node/plugins/lone-providers.js";
@@ -28,6 +27,8 @@ import {
   spaceFindings,
   untriedServices,
 } from "./machine-findings.js";
+import { offered } from "../../kit/plugins.js";
+import { NodeChecks } from "../../node/ports.js";
 
 export const Examination = v.object({
   node: v.string(),
@@ -85,9 +86,9 @@ export async function examineNode(
   });
   const node = { machine, haDir, stateDir, runDir, config: loaded, status, version, isRoot };
   const checks = [
-    ...machine.installation
-      .offered(Feature)
-      .flatMap(({ name, checks: of }) => of?.(node).map((check) => ({ name, check })) ?? []),
+    ...offered(machine.installation, NodeChecks)
+      .entries()
+      .flatMap(([name, one]) => one.checks(node).map((check) => ({ name, check }))),
     ...(isRoot && loaded.model !== undefined ? await checksOf(machine, loaded.model) : []),
   ];
   const findings = [

@@ -1,13 +1,24 @@
 // Finds what will go wrong at the next failover.
-import type { Feature } from "../../node/feature.js";
+import { definePlugin, type Plugin } from "@systole/sdk";
+import { PeerService } from "@systole/sdk/daemon";
 import { commands } from "./commands.js";
+import { CommandLine } from "../../node/ports.js";
+import { lazyService } from "../../node/peers/lazy-providers.js";
 
-export const doctor: Feature = {
+export const doctor: Plugin = definePlugin({
   name: "doctor",
-  commands,
-  examples: { doctor: "show what will go wrong at the next failover" },
-  calls: { doctor: async () => (await import("./doctor-service.js")).doctorService },
-};
+  runtimes: ["node"],
+  register(host) {
+    host.provide(CommandLine, "doctor", {
+      useValue: { commands, examples: { doctor: "show what will go wrong at the next failover" } },
+    });
+    host.provide(
+      PeerService,
+      "doctor",
+      lazyService(async () => (await import("./doctor-service.js")).doctorService),
+    );
+  },
+});
 
 export type { ClockOffset } from "./compare-nodes.js";
 export type { DoctorDocument } from "./doctor.js";

@@ -13,8 +13,9 @@ import type { ManagedResource } from "../../node/plugins/lone-setup.js";
 import { agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
 import { newFinding } from "../../node/problems/problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadLosses, loadNeeds } from "../sync/index.js";
 import type { Finding } from "./daemon-findings.js";
+import { dataFindings, fileFindings, needsOnMachine } from "../../node/service-files/service-needs.js";
+import { runsWithOlderFiles } from "../../node/service-files/losses.js";
 
 const ASK_MS = 10_000;
 
@@ -68,7 +69,6 @@ export async function untriedServices(
 ): Promise<string[]> {
   if (model?.sync === undefined) return [];
   const untested = new Set(model.sync.flatMap(({ group, test }) => (test?.length ? [] : group)));
-  const { runsWithOlderFiles } = await loadLosses();
   return runningWhere(machine, model, status, (one) =>
     untested.has(one.group) && one.agent.loadedAtMs ? runsWithOlderFiles(machine, one) : undefined,
   );
@@ -81,7 +81,6 @@ export async function riskFindings(
   asksAgents: boolean,
 ): Promise<readonly Finding[]> {
   if (model === undefined) return [];
-  const { dataFindings, fileFindings, needsOnMachine } = await loadNeeds();
   // An agent that cannot be loaded has a finding already.
   const needs = asksAgents ? await needsOnMachine(machine, model).catch(() => []) : [];
   const behind = dataFindings(needs);

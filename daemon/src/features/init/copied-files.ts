@@ -12,10 +12,10 @@ import type { MachineFacts } from "../../node/config/machine-facts.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { loadCheck } from "../check/index.js";
 import type { Outcome } from "../nodes/index.js";
-import { loadLeftData } from "../sync/index.js";
 import type { Answers } from "./answers.js";
 import { canStayWarm } from "./warm.js";
 import { copiedFile, KEY_FILE } from "./written-files.js";
+import { expectNoDataLeft } from "../../node/service-files/left-data.js";
 
 const KEY_BYTES = 32;
 
@@ -31,7 +31,7 @@ interface Copying {
 /** Throws if a service of this machine has data that would stay behind. The check of the written file reports other errors. */
 export async function expectNoDataIn(machine: Machine, answers: Answers, haDir: string): Promise<void> {
   const model = await modelOf(machine, answers, haDir);
-  if (model !== undefined) await (await loadLeftData()).expectNoDataLeft(machine, model);
+  if (model !== undefined) await expectNoDataLeft(machine, model);
 }
 
 async function modelOf(machine: Machine, answers: Answers, haDir: string): Promise<ClusterModel | undefined> {

@@ -9,8 +9,8 @@ import { ownStatus } from "../../node/control/control-client.js";
 import { requestOperation } from "../../node/control/operate.js";
 import { managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadAskOwners } from "../reachability/index.js";
-import { loadLosses } from "../sync/index.js";
+import { runsWithOlderFiles } from "../../node/service-files/losses.js";
+import { reachabilityOf } from "../../node/peers/reachability.js";
 
 /** A service that has run for so long has accepted its files. */
 const SETTLED_MS = 3500;
@@ -39,11 +39,12 @@ export async function firstStartProblem(
       !supports.replication,
   );
   if (services.length === 0) return undefined;
-  const { whyNotListening } = await loadAskOwners();
+  const reachability = reachabilityOf(machine);
   let problem = await lastingFailure(machine, runDir, services);
   for (const one of services) {
-    if (problem !== undefined || (await whyNotListening(machine, runDir, group)) === undefined) break;
-    if (!(await (await loadLosses()).runsWithOlderFiles(machine, one))) continue;
+    if (problem !== undefined || (await reachability?.whyNotListening(machine, runDir, group)) === undefined)
+      break;
+    if (!(await runsWithOlderFiles(machine, one))) continue;
     const { name } = one.spec;
     terminal.out.write(
       `restarting ${name}, which has not loaded its files and does not listen on the address\n`,
@@ -57,7 +58,7 @@ export async function firstStartProblem(
     problem = ok ? await lastingFailure(machine, runDir, services) : reason;
   }
   if (problem !== undefined) return problem + bindAdvice(model, group);
-  const warning = await whyNotListening(machine, runDir, group);
+  const warning = await reachability?.whyNotListening(machine, runDir, group);
   if (warning !== undefined) terminal.err.write(`${sanitize(warning)}\n`);
   return undefined;
 }

@@ -1,6 +1,6 @@
 // `systole init` on the first machine: makes a running cluster of one node, on which every feature works, and invites the next machine.
 import { join } from "node:path";
-import { SecretKey } from "@systole/auth-sealed/keys";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import type { ClusterModel } from "@systole/core";
 import { errorText } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
@@ -17,12 +17,19 @@ import { quorumProblem } from "../../node/plugins/lone-providers.js";
 import { agentAndInstance, managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadCopies, loadFounding, type NewNode, type Outcome } from "../nodes/index.js";
-import { loadLeftData, loadNeeds } from "../sync/index.js";
 import type { Answers } from "./answers.js";
 import { newSecret, secretFilesOf } from "./proposed-lines.js";
 import { canStayWarm } from "./warm.js";
 import { agentsFor, firstNodeFile } from "./written-files.js";
 import { bindAdvice, firstStartProblem } from "./first-start.js";
+import {
+  needsOnMachine,
+  needsSentences,
+  outermost,
+  ownFilesIn,
+} from "../../node/service-files/service-needs.js";
+import { expectNoDataLeft } from "../../node/service-files/left-data.js";
+import { hasSync } from "../../node/service-files/sync.js";
 
 export interface FoundOptions extends NodeDirectories {
   readonly ping?: string;
@@ -65,7 +72,7 @@ export function found(
         await node.write(file, secret, 0o600);
       const text = await suitedFile(machine, answers, name, options, terminal);
       const model = await node.check(text, name);
-      if (options.leaveData !== true) await (await loadLeftData()).expectNoDataLeft(machine, model);
+      if (options.leaveData !== true) await expectNoDataLeft(machine, model);
       if (options.start !== false) await node.takeUnits(model, confirmation(machine, options), false);
       if (replaces) await node.setAsideFormerCluster();
       const [directory, key] = [await node.keyDirectory(model), SecretKey.generate()];
@@ -232,14 +239,13 @@ async function suitedFile(
     );
   if (silent !== undefined)
     out.write(`the gateway ${answers.ping} does not answer a ping, so it is not used\n`);
-  const { needsOnMachine, outermost, ownFilesIn } = await loadNeeds();
   // The check of the configuration says why an agent cannot be loaded.
   const needs = await needsOnMachine(machine, model).catch(() => []);
   const [paths, perNode]: [Record<string, readonly string[]>, Record<string, readonly string[]>] = [{}, {}];
   for (const { key } of model.groups) {
     paths[key] = outermost(
       needs.flatMap((one) =>
-        groupOfMember(model, one.resource) === key && !one.isIndividual ? one.paths : [],
+        groupOfMember(model, one.resource) === key && !one.isIndividual && hasSync(machine) ? one.paths : [],
       ),
     );
     const own = await ownFilesIn(machine, model, key, paths[key]);
@@ -260,7 +266,6 @@ async function suitedFile(
 
 /** Asks the agents again, because a service that runs shows more of its data. */
 async function filesSentences(machine: Machine, model: ClusterModel): Promise<readonly string[]> {
-  const { needsOnMachine, needsSentences } = await loadNeeds();
   const copied = model.sync?.flatMap(({ paths }) => paths) ?? [];
   return needsOnMachine(machine, model).then(
     (needs) => needsSentences(needs, copied),

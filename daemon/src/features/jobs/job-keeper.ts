@@ -21,7 +21,7 @@ import {
   JUST_ENDED,
 } from "./job.js";
 import type { JobAnswer, JobRequest } from "./job.js";
-import { STORED } from "./stored-names.js";
+import { STORED } from "../../node/peers/open-job.js";
 
 /** A lock whose job has not begun expires, because the command that took it may have died. */
 export const RESERVATION_MS = 30_000;

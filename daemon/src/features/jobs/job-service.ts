@@ -1,22 +1,23 @@
-// Connects the keeper of jobs and the scheduler of drills to a running daemon. The call `update` carries both kinds of job.
+// Connects the keeper of jobs to a running daemon. The call `update` carries both kinds of job.
 import { errorText } from "@systole/core/errors";
 import { logEvent, newEvent } from "@systole/core/events";
 import * as v from "valibot";
 import { refusal } from "../../kit/exit-codes.js";
 import { storeIn } from "../../kit/stored.js";
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
-import type { DaemonContext, DaemonTask, Service } from "../../node/peers/service.js";
+import type { DaemonContext, Service } from "../../node/peers/service.js";
+import type { DaemonTask } from "../../node/peers/lazy-providers.js";
 import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { wantedIn } from "../../node/reconfigure/decide.js";
 import { applyingText, isChanging, recordedIn } from "../../node/reconfigure/revision.js";
-import { keepReport, reportOf } from "./drill-report.js";
-import { DrillInput, DrillScheduler } from "./drill-scheduler.js";
 import { lockIn } from "./job-lock.js";
 import { busyText, hasEnded, isForAllNodes, JobAnswer, JobRequest, type Job } from "./job.js";
 import { JobKeeper, type KeeperHost } from "./job-keeper.js";
-import { memberChanges } from "./stored-names.js";
+import { memberChanges } from "../../node/peers/open-job.js";
 import { recordedWorker, recordWorker, startWorker } from "./worker-process.js";
+import { offered } from "../../kit/plugins.js";
+import { Drills } from "./drills.js";
 
 export const jobService: Service<JobRequest> = {
   input: JobRequest,
@@ -32,13 +33,7 @@ export const jobService: Service<JobRequest> = {
   },
 };
 
-export const drillService: Service<DrillInput> = {
-  input: DrillInput,
-  forReaders: ({ action }) => action === "list",
-  answer: async (input, context) => (await taskOf(context)).scheduler.answer(input, context.from),
-};
-
-type Task = DaemonTask & { readonly keeper: JobKeeper; readonly scheduler: DrillScheduler };
+type Task = DaemonTask & { readonly keeper: JobKeeper };
 const running = oncePerDaemon((): { task?: Promise<Task> } => ({}));
 
 /** One for each daemon. After a failure the next call tries again. */
@@ -49,12 +44,8 @@ export function taskOf(context: DaemonContext): Promise<Task> {
 }
 
 async function startTask(context: DaemonContext): Promise<Task> {
-  const host = hostOf(context);
-  const [keeper, scheduler] = [
-    new JobKeeper(host, context.machine.clock),
-    new DrillScheduler(context, host.store),
-  ];
-  const stop = (): void => [keeper, scheduler].forEach((part) => part.stop());
+  const keeper = new JobKeeper(hostOf(context), context.machine.clock);
+  const stop = (): void => keeper.stop();
   void context.handle.done.then(stop);
   await keeper.start();
   context.handle.problemSources.add(() => {
@@ -71,9 +62,7 @@ async function startTask(context: DaemonContext): Promise<Task> {
       ? [newAlert("update-stopped", [job.node], { reason: busyText(job) })]
       : [];
   });
-  // A damaged plan must not keep a job from going on.
-  await scheduler.start().catch(host.logError);
-  return { keeper, scheduler, stop };
+  return { keeper, stop };
 }
 
 function hostOf(context: DaemonContext): KeeperHost {
@@ -111,6 +100,8 @@ function hostOf(context: DaemonContext): KeeperHost {
  */
 function authorize({ order }: Job, from: string, context: DaemonContext): void {
   const { self } = context.model();
+  if (order.kind === "drill" && offered(context.machine.installation, Drills).size === 0)
+    throw refusal("its program lacks the plugin drill");
   if (order.kind !== "update" || !order.nodes.includes(self) || from === self) return;
   const distrust = distrustOfPeers(context.machine.files, context);
   if (distrust !== undefined)
@@ -122,7 +113,8 @@ async function report(job: Job, context: DaemonContext): Promise<void> {
   const { log } = context;
   if (isForAllNodes(job)) return;
   if (order.kind === "drill") {
-    if (hasEnded(job)) await keepReport(reportOf(job, order), context);
+    const drills = offered(context.machine.installation, Drills).get("drill");
+    if (hasEnded(job)) await drills?.ended(job, order, context);
     else logEvent(log, newEvent("drill.started", { by, group: order.group, fault: order.fault, job: id }));
   } else if (state === "running")
     logEvent(log, newEvent("update.started", { by, program: order.command[0], node, job: id }));

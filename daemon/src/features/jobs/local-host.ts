@@ -1,6 +1,6 @@
 // The `WorkerHost` on a machine. Checks run as the installed program, which may be newer than this process.
-import { dirname, join } from "node:path";
-import { type Loss, secretsIn, specOf } from "@systole/core";
+import { join } from "node:path";
+import { type Loss, secretsIn } from "@systole/core";
 import { durationText } from "@systole/core/durations";
 import { type ProcessResult, withoutSecrets } from "@systole/core/ports";
 import * as v from "valibot";
@@ -8,22 +8,18 @@ import { refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { orUndefined } from "../../kit/or-undefined.js";
 import { runSystole } from "../../kit/run-systole.js";
-import { secretNames } from "../../kit/secret-names.js";
 import { storeIn } from "../../kit/stored.js";
-import { timeLimit } from "../../kit/time.js";
 import { whyOutdated } from "../../kit/version.js";
 import { askDaemon } from "../../node/control/control-client.js";
-import { noteDrill } from "../../node/host/watchdog-drill.js";
 import type { ControlRequest } from "../../node/control/protocol.js";
 import { controlSocketPath } from "../../node/control/run-directory.js";
 import { askCosts } from "../../node/peers/ask-forecast.js";
 import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { declarationOf } from "../../node/problems/problems.js";
-import { startClient } from "./drill-client.js";
 import { type UpdateOrder } from "./job.js";
 import { askThrough } from "./job-client.js";
 import { SETTLE_MS, type WorkerHost, type Obstacle } from "./worker-host.js";
-import { directoryOptions, logPath, recordedWorker, startDetached, type Place } from "./worker-process.js";
+import { directoryOptions, logPath, recordedWorker, type Place } from "./worker-process.js";
 
 const LIMITS = { timeoutMs: 120_000, maxOutputBytes: 16 * 1024 * 1024 } as const;
 const ANSWER_MS = 5000;
@@ -41,6 +37,7 @@ export function localHost(machine: Machine, place: Place): WorkerHost {
     machine,
     node,
     runDir,
+    place,
     logPath: logPath(place),
     store: storeIn(machine.files, place.stateDir),
     ask: askThrough(machine, runDir),
@@ -56,7 +53,6 @@ export function localHost(machine: Machine, place: Place): WorkerHost {
     doctor: (scope) => doctor(machine, place, scope),
     forecast: (loss, groups) => forecast(machine, place, loss, groups),
     runCommand: (order) => runCommand(machine, order, place),
-    noteWatchdog: (drill) => noteDrill(machine.files, place.stateDir, drill),
     installedVersion: async () => machine.installation.version(),
     isDaemonCurrent: async () =>
       whyOutdated(machine.installation, await ask(machine, place, { command: "status" })) === undefined,
@@ -69,7 +65,7 @@ export function localHost(machine: Machine, place: Place): WorkerHost {
       (await runProgram(machine, "needs-restarting", ["-r"]).catch(() => undefined))?.exitCode === 1,
     async disabledUnit() {
       const { pid } = await ask(machine, place, { command: "status" });
-      const unit = await faultsOn(machine).unitOf(Number(pid));
+      const unit = await unitOf(machine, Number(pid));
       const state = unit && (await runProgram(machine, "systemctl", ["is-enabled", unit])).stdout.trim();
       return state === "disabled" ? unit : undefined;
     },
@@ -79,11 +75,6 @@ export function localHost(machine: Machine, place: Place): WorkerHost {
       if (exitCode !== 0 && exitCode !== null)
         throw refusal(`\`reboot\` failed on ${node}: ${stderr.trim()}`);
     },
-    ...faultsOn(machine),
-    restoreLinks: () => mustRun(machine, "nft", ["-f", "-"], NO_CUT),
-    kill: async (pid, signal) => void machine.processes.signal(pid, signal),
-    stopResource: (name) => stopResource(machine, place, name),
-    startClient: (urls) => startClient(machine, urls),
   };
 }
 
@@ -106,7 +97,7 @@ function runProgram(
   return machine.processes.run(request, new AbortController().signal);
 }
 
-async function mustRun(
+export async function mustRun(
   machine: Machine,
   command: string,
   args: readonly string[],
@@ -192,70 +183,10 @@ async function runCommand(
   throw refusal([`the command ${how}; its output is in ${log} on ${node}`, ...last].join("\n"));
 }
 
-const TABLE = "systole_drill";
-const NO_CUT = ["netdev", "inet", "arp"]
-  .map((family) => `table ${family} ${TABLE}\ndelete table ${family} ${TABLE}\n`)
-  .join("");
-const dropInOf = (unit: string): string => `/run/systemd/system/${unit}.d/zz-systole-drill.conf`;
-
-const faultsOn = (
-  machine: Machine,
-): Pick<WorkerHost, "cutLinks" | "unitOf" | "delayRestart" | "resumeUnit" | "starterOf"> => ({
-  // The interfaces are elements of sets with a timeout.
-  async cutLinks(forMs) {
-    const devices = (await machine.files.text("/proc/net/dev")).trim().split("\n").slice(2);
-    const interfaces = devices.map((line) => line.split(":")[0]?.trim()).filter((name) => name !== "lo");
-    const elements = interfaces.map((name) => `"${name}" timeout ${Math.ceil(forMs / 1000)}s`).join(", ");
-    const table = (family: string, chains: readonly string[]): string =>
-      `table ${family} ${TABLE} {\nset cut { type ifname; flags timeout; elements = { ${elements} }; }\n${chains.join("\n")}\n}\n`;
-    const inward = interfaces.map(
-      (name, index) =>
-        `chain in${index} { type filter hook ingress device "${name}" priority -500; iifname @cut drop; }`,
-    );
-    const outward = ["chain out { type filter hook output priority 0; oifname @cut drop; }"];
-    const rules = NO_CUT + table("netdev", inward) + table("inet", outward) + table("arp", outward);
-    await mustRun(machine, "nft", ["-f", "-"], rules);
-  },
-  async unitOf(pid) {
-    const environment = await machine.files.text(`/proc/${pid}/environ`).catch(() => "");
-    return environment.split("\0").includes(`SYSTEMD_EXEC_PID=${pid}`)
-      ? machine.systemd.serviceOf(pid)
-      : undefined;
-  },
-  async delayRestart(unit, forMs) {
-    await machine.files.makeDirectory(dirname(dropInOf(unit)));
-    await machine.files.write(dropInOf(unit), `[Service]\nRestart=on-failure\nRestartSec=${forMs}ms\n`);
-    await mustRun(machine, "systemctl", ["daemon-reload"]);
-  },
-  async resumeUnit(unit) {
-    await machine.files.remove(dropInOf(unit));
-    await mustRun(machine, "systemctl", ["daemon-reload"]);
-    await mustRun(machine, "systemctl", ["start", unit]);
-  },
-  async starterOf(pid) {
-    const words = async (name: string): Promise<string[]> =>
-      (await machine.files.text(`/proc/${pid}/${name}`)).split("\0").slice(0, -1);
-    const args = (await words("cmdline")).slice(1);
-    const env = Object.fromEntries((await words("environ")).map((word) => word.split(/=(.*)/s, 2)));
-    const cwd = await machine.files.readLink(`/proc/${pid}/cwd`);
-
-    const log = await machine.files.open(`/proc/${pid}/fd/2`, "append").catch(() => undefined);
-    return async () => void (await startDetached(machine, args, { cwd, env }, log));
-  },
-});
-
-async function stopResource(machine: Machine, { haDir, node }: Place, resource: string): Promise<void> {
-  const { readConfig } = await import("../../node/config/read-config.js");
-  const { agentsOf } = await import("../../node/plugins/lone-providers.js");
-  const { model } = await readConfig(machine, { haDirectory: haDir, node });
-  const meant = model?.groups
-    .flatMap(({ resources }) => resources)
-    .filter(({ name }) => [name, secretNames(machine).masked(name)].includes(resource));
-  const member = meant?.length === 1 ? meant[0] : undefined;
-  const agent = model && member && (await agentsOf(machine, model, [member.agent])).get(member.agent);
-  const spec = model && member && specOf(model, member.name);
-  if (agent === undefined || spec === undefined)
-    throw refusal(`the agent of ${resource} cannot be loaded; see \`systole check\``);
-  const result = await agent.stop(spec, timeLimit(machine.clock, SETTLE_MS), { urgent: true, node });
-  if (!result.ok) throw refusal(`${resource} could not be stopped: ${result.reason}`);
+/** The service of systemd whose main process this is. */
+export async function unitOf(machine: Machine, pid: number): Promise<string | undefined> {
+  const environment = await machine.files.text(`/proc/${pid}/environ`).catch(() => "");
+  return environment.split("\0").includes(`SYSTEMD_EXEC_PID=${pid}`)
+    ? machine.systemd.serviceOf(pid)
+    : undefined;
 }

@@ -2,14 +2,14 @@
 import { errorText } from "@systole/core/errors";
 import { withoutSecrets } from "@systole/core/ports";
 import { refusal } from "../../kit/exit-codes.js";
-import { faultSteps } from "./faults.js";
 import { halted, isForAllNodes } from "./job.js";
 import { JobClient } from "./job-client.js";
 import type { WorkerHost } from "./worker-host.js";
-import { observerSteps } from "./observer.js";
 import { procedureSteps } from "./procedures.js";
 import { updateSteps } from "./update-steps.js";
 import { RESTART_MS, type Steps, type Attempt, Superseded, Worker } from "./worker.js";
+import { offered } from "../../kit/plugins.js";
+import { Drills } from "./drills.js";
 
 const UNRECORDED = "the daemon has not recorded this worker";
 
@@ -41,7 +41,7 @@ export async function performJob(host: WorkerHost): Promise<void> {
 async function stepsOf(worker: Worker): Promise<Steps> {
   const { order } = worker.job;
   if (order.kind === "drill")
-    return (order.owner === worker.host.node ? faultSteps : observerSteps)(worker, order);
+    return (await offered(worker.machine.installation, Drills).get("drill")?.steps(worker, order)) ?? {};
   if (order.procedure !== undefined) return procedureSteps(worker, order.procedure);
   return updateSteps(worker, order);
 }

@@ -12,11 +12,12 @@ import type { Terminal } from "../../kit/terminal.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import type { OperateOptions } from "../../node/control/operate.js";
-import { Feature } from "../../node/feature.js";
 import { NodeAway } from "../../node/peers/every-node.js";
 import { orderForAllNodes, type ProcedureOrder } from "./job.js";
 import { askThrough, JobClient } from "./job-client.js";
 import type { Steps, Transition, Worker } from "./worker.js";
+import { offered } from "../../kit/plugins.js";
+import { Procedures } from "../../node/ports.js";
 
 const MAX_ATTEMPTS = 3;
 
@@ -42,19 +43,15 @@ export async function runProcedure(
 }
 
 export function procedureSteps(worker: Worker, { name, timeoutMs }: ProcedureOrder): Steps {
-  const [, load] =
-    worker.machine.installation
-      .offered(Feature)
-      .flatMap(({ procedures = {} }) => Object.entries(procedures))
-      .find(([one]) => one === name) ?? [];
-  if (load === undefined) throw refusal(`this version of Systole has no ${name}`);
+  const procedure = offered(worker.machine.installation, Procedures).get(name);
+  if (procedure === undefined) throw refusal(`this version of Systole has no ${name}`);
   const announce = (line: string): Promise<void> => worker.publish({ step: "change", line });
   const run = async (attempt = 1): Promise<Transition> => {
     try {
       return {
         state: "done",
         result: await (
-          await load()
+          await procedure.load()
         )({ machine: worker.machine, runDir: worker.host.runDir, timeoutMs, announce }),
       };
     } catch (error) {

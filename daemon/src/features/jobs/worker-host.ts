@@ -4,12 +4,11 @@ import type { Store } from "@systole/core/ports";
 import { refusal } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import type { Operation } from "../../node/control/protocol.js";
-import type { WatchdogDrill } from "../../node/host/watchdog-drill.js";
 import { replicationBehind } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import type { DrillClient } from "./drill-client.js";
 import { type UpdateOrder } from "./job.js";
 import type { Ask } from "./job-client.js";
+import type { Place } from "./worker-process.js";
 
 /** Time limit of a move, and of the wait for a cluster at rest. */
 export const SETTLE_MS = 180_000;
@@ -20,6 +19,7 @@ export interface WorkerHost {
   readonly machine: Machine;
   readonly node: string;
   readonly runDir: string;
+  readonly place: Place;
   readonly logPath: string;
   readonly store: Store;
   readonly ask: Ask;
@@ -38,26 +38,10 @@ export interface WorkerHost {
   /** Returns the messages of `systole restart-daemon`. */
   restartDaemon(): Promise<string>;
   bootId(): Promise<string>;
-  /** Undefined: takes the last note back. */
-  noteWatchdog(drill: WatchdogDrill | undefined): Promise<void>;
   isRebootRequired(): Promise<boolean>;
   /** The daemon's unit, if systemd does not start it at boot. */
   disabledUnit(): Promise<string | undefined>;
   reboot(): Promise<void>;
-  /** Drops all traffic. The kernel ends the cut after `forMs`, even if no process lives. */
-  cutLinks(forMs: number): Promise<void>;
-  restoreLinks(): Promise<void>;
-  /** The service of systemd whose main process this is. */
-  unitOf(pid: number): Promise<string | undefined>;
-  delayRestart(unit: string, forMs: number): Promise<void>;
-  /** Undoes `delayRestart`, and starts the unit. */
-  resumeUnit(unit: string): Promise<void>;
-  /** Returns a function that starts the process again, with its arguments, environment, directory and log. */
-  starterOf(pid: number): Promise<() => Promise<void>>;
-  kill(pid: number, signal: "SIGKILL" | "SIGSTOP" | "SIGCONT"): Promise<void>;
-  /** Uses an agent of this process, so that the daemon must find out by monitoring. */
-  stopResource(name: string): Promise<void>;
-  startClient(urls: readonly string[]): Promise<DrillClient>;
 }
 
 export type Obstacle = { readonly name: string; readonly text: string; readonly node?: string | undefined };

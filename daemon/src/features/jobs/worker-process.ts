@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import type { OpenFile, Files } from "@systole/core/files";
 import type { StartOptions, Machine } from "../../kit/machine.js";
-import { PROGRAM } from "../../kit/version.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
+import { systoleCommand } from "../../kit/run-systole.js";
 
 /** @limit Commands: Size of `update.log`. It is emptied before the next step. */
 const MAX_LOG_BYTES = 8 * 1024 * 1024;
@@ -44,7 +44,7 @@ export async function startWorker(machine: Machine, place: Place): Promise<numbe
   const path = logPath(place);
   if (((await machine.files.info(path).catch(() => undefined))?.size ?? 0) > MAX_LOG_BYTES)
     await machine.files.write(path, "");
-  const args = [PROGRAM, COMMAND, "--node", place.node, ...directoryOptions(place)];
+  const [, ...args] = systoleCommand(machine, [COMMAND, "--node", place.node, ...directoryOptions(place)]);
   return startDetached(
     machine,
     args,

@@ -1,7 +1,8 @@
 // `systole keys new` and `systole keys revoke`: change the key files of this node, and notify the running daemon.
 import { join } from "node:path";
 import { commandLine } from "@systole/core/command-lines";
-import { isNodeName, SecretKey } from "@systole/auth-sealed/keys";
+import { isNodeName } from "@systole/sdk/internal/key-directory";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { SystoleError } from "@systole/core/ports";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";

@@ -1,5 +1,6 @@
 // The service `sealing`: one node's part in `systole keys seal` and `systole keys rotate --all`.
-import { SecretKey, type KeyDirectory } from "@systole/auth-sealed/keys";
+import type { KeyDirectory } from "@systole/sdk/internal/key-directory";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { Mutex, type SealMode } from "@systole/core/ports";
 import * as v from "valibot";
 import { pause } from "../../kit/time.js";

@@ -1,6 +1,6 @@
 // The service `trusted-keys`: lists and changes the public keys of a node's key directory, so that one command can do that on all nodes.
 import { join } from "node:path";
-import type { KeyDirectory } from "@systole/auth-sealed/keys";
+import type { KeyDirectory } from "@systole/sdk/internal/key-directory";
 import type { Files } from "@systole/core/files";
 import * as v from "valibot";
 import type { Service } from "../../node/peers/service.js";

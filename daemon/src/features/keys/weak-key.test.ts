@@ -1,7 +1,7 @@
 // Tests that keys which arrive under a short key of authkeys do not count as a permission to run updates.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { SecretKey } from "@systole/auth-sealed/keys";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { describe, expect, it } from "vitest";
 import { boxesFor } from "../../node/peers/secret-box.js";
 import type { ServiceContext } from "../../node/peers/service.js";

@@ -3,9 +3,8 @@
 // because behind a firewall it would serve after `initdead`.
 import { join } from "node:path";
 import { advised } from "@systole/core/command-lines";
-import { isNodeName } from "@systole/auth-sealed/keys";
-import { specOf } from "@systole/core";
-import { unsupportedRelease } from "@systole/core";
+import { isNodeName } from "@systole/sdk/internal/key-directory";
+import { specOf, unsupportedRelease } from "@systole/core";
 import { flushDirectory } from "@systole/core/files";
 import {
   errorText,
@@ -27,12 +26,12 @@ import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyDirectoryOf } from "../../node/reconfigure/member-keys.js";
 import { whyBusy } from "../jobs/index.js";
 import { loadTrustedKeys } from "../keys/index.js";
-import { loadAskOwners } from "../reachability/index.js";
-import { loadFirstCopy } from "../sync/index.js";
 import type { Guest } from "./invitations.js";
 import { expected, FromMachine, type Hello, type Invitation } from "./join-messages.js";
 import { offerFor } from "./offer.js";
 import { hasQuorum } from "../../node/config/quorum-sentence.js";
+import { loadSync } from "../../node/service-files/sync.js";
+import { reachabilityOf } from "../../node/peers/reachability.js";
 
 /** Time limit for each change of the cluster. */
 const STEP_MS = 60_000;
@@ -256,13 +255,15 @@ export class Admission {
       (await this.membersOnPeers(name)).every(({ active }) => active.includes(name));
     await this.until(`not all nodes hear ${name}`, isHeard);
     this.expectSupportedPeers();
-    const copied = keepsFiles ? [] : await (await loadFirstCopy()).copyFilesTo(name, this.context);
+    const sync = keepsFiles ? undefined : await loadSync(this.context.machine);
+    const copied = (await sync?.copyFilesTo(name, this.context)) ?? [];
     await this.setMode(name, mode);
     const kept =
       mode === "online"
         ? []
         : [`It is in ${mode}, as before; ${advised`systole node online ${name}`} ends that.`];
-    return [...copied, ...kept, ...(await (await loadAskOwners()).warningsFor(name, this.context))];
+    const warnings = await reachabilityOf(this.context.machine)?.warningsFor(name, this.context);
+    return [...copied, ...kept, ...(warnings ?? [])];
   }
 
   /** Gives the node these addresses in the configuration of all nodes. */
@@ -358,13 +359,13 @@ async function answerQuestions(
   channel: Guest["channel"],
   systoleYaml: string,
 ): Promise<FromMachine> {
-  const names = outsideEntriesIn(systoleYaml).map(({ use }) => use);
+  const names = outsideEntriesIn(context.machine, systoleYaml).map(({ use }) => use);
   for (;;) {
     const message = await channel.receive(FromMachine);
     if (message.say === "compares") {
       channel.send({
         say: "answers",
-        answer: await (await loadFirstCopy()).comingFiles(message.group, context),
+        answer: (await (await loadSync(context.machine))?.comingFiles(message.group, context)) ?? [],
       });
       continue;
     }

@@ -9,14 +9,15 @@ import { DISK } from "../../node/config/known-services.js";
 import { migrateState } from "../../migrate/migrate.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { isShared, typeOf } from "../../node/config/resource-risks.js";
-import { Feature } from "../../node/feature.js";
 import { NewcomerFile } from "../../node/reconfigure/newcomer-file.js";
 import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
-import { loadFoundFiles } from "../sync/index.js";
 import { datedName, type NewNode } from "./new-node.js";
 import { filesOf } from "./offer.js";
+import { loadSync } from "../../node/service-files/sync.js";
+import { offered } from "../../kit/plugins.js";
+import { GiveBack } from "../../node/ports.js";
 
 export interface GiveBackOptions extends NodeDirectories {
   /** The files that `sync` has replaced stay as they are. */
@@ -41,20 +42,22 @@ export async function giveBack(
   await migrateState(machine.files, stateDir);
   const { model } = await readConfig(machine, { haDirectory: haDir });
   const isLast = model?.nodes.length === 1;
-  for (const feature of machine.installation.offered(Feature)) await feature.giveBack?.(machine, options);
+  for (const plugin of offered(machine.installation, GiveBack).values())
+    await plugin.giveBack(machine, options);
   await node.disableOwnUnits();
   const services = model === undefined ? [] : [...(await managedIn(machine, model))];
   const mayRunTwice = model !== undefined && !hasDisk(model) && !hasExclusiveUnit(model, services);
   const units = await enableUnits(machine.files, node, stateDir, isLast || mayRunTwice);
-  const { restoreFoundFiles, saveLastCopies } = await loadFoundFiles();
+  const sync = await loadSync(machine);
   const keepsFiles = keepFiles || isLast || areUnreachable;
   const saved = join(stateDir, datedName("saved", machine));
   if (areUnreachable && !isLast) await saveConfiguration(machine, resolve(haDir), saved);
   // The restored files may be those of a cluster that had deleted this machine before it joined again.
   do {
     await migrateState(machine.files, stateDir);
-    await saveLastCopies(machine, stateDir, saved, { keepsFiles, onPeers });
-    if (!keepsFiles) for (const line of await restoreFoundFiles(machine, stateDir)) node.say(line);
+    await sync?.saveLastCopies(machine, stateDir, saved, { keepsFiles, onPeers });
+    if (!keepsFiles)
+      for (const line of (await sync?.restoreFoundFiles(machine, stateDir)) ?? []) node.say(line);
     await node.release(services.splice(0), { hasLatestData: isLast, starts: isLast });
     await deleteConfiguration(machine, resolve(haDir));
     await node.clearState();

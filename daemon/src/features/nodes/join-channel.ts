@@ -8,7 +8,7 @@
 //
 // The keys of the two directions are derived from the shared secret of the new keys, and from the token. A proof is the tag of an empty text.
 import { createCipheriv, createDecipheriv, hkdfSync } from "node:crypto";
-import { PublicKey, SecretKey } from "@systole/auth-sealed/keys";
+import { PublicKey, SecretKey } from "@systole/sdk/internal/node-keys";
 import { parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import type { Socket } from "../../kit/machine.js";

@@ -1,11 +1,11 @@
 // `systole join`: makes this machine a node of the cluster that has invited it.
-import { unsupportedRelease } from "@systole/core";
+import { type ClusterModel, unsupportedRelease } from "@systole/core";
 import { once } from "node:events";
 import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { advised } from "@systole/core/command-lines";
-import { type KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
-import type { ClusterModel } from "@systole/core";
+import type { KeyDirectory } from "@systole/sdk/internal/key-directory";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { errnoOf, errorText } from "@systole/core/ports";
 import { unknownOutcome } from "../../kit/exit-codes.js";
 import type { Socket, Machine, System } from "../../kit/machine.js";
@@ -28,7 +28,7 @@ import { fetchPlugin, missingAmong, outsideEntriesIn } from "../../node/reconfig
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
 import { keyIn, keyText } from "../../node/reconfigure/member-keys.js";
-import { KEEPS_FILES } from "../sync/index.js";
+import { KEEPS_FILES } from "../../node/service-files/sync-rule.js";
 import { askOwnDaemon } from "./edit-members.js";
 import { type JoinChannel, openChannel } from "./join-channel.js";
 import { type Admitted, expected, type FromMachine, FromNode, type OwnAddress } from "./join-messages.js";
@@ -384,7 +384,11 @@ class Join {
 
   private async fetchPlugins(systoleYaml: string): Promise<void> {
     const { node, channel, options, signal } = this.init;
-    for (const entry of missingAmong(this.machine, outsideEntriesIn(systoleYaml), options.haDir)) {
+    for (const entry of missingAmong(
+      this.machine,
+      outsideEntriesIn(this.machine, systoleYaml),
+      options.haDir,
+    )) {
       node.say(`fetching the plugin ${entry.use}`);
       const made = await fetchPlugin(this.machine, entry, resolve(options.haDir), async (question) => {
         channel.send({ say: "asks", question });

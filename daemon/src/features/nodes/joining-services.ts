@@ -11,10 +11,20 @@ import { sanitize } from "../../kit/terminal.js";
 import { timeLimit } from "../../kit/time.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
 import { HOOK_MS, managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
-import { loadFoundFiles, type Consent, type Losses, loadLosses } from "../sync/index.js";
+import {
+  type Consent,
+  dataOfRunning,
+  expectConsent,
+  FileList,
+  filesLost,
+  formerContents,
+  type Losses,
+  serviceLost,
+} from "../../node/service-files/losses.js";
 import { awaitCopy } from "./copies.js";
 import { statusOf } from "./edit-members.js";
 import type { NewNode } from "./new-node.js";
+import { loadSync } from "../../node/service-files/sync.js";
 
 export interface DataOptions extends NodeDirectories, Consent {
   readonly replaceData?: boolean;
@@ -74,8 +84,6 @@ export class JoiningServices {
     comingFiles: ComingFiles,
   ): Promise<void> {
     const { machine, node, options } = this;
-    const { FileList, filesLost, formerContents, dataOfRunning, serviceLost, expectConsent } =
-      await loadLosses();
     const kept = await formerContents(machine.files, options.stateDir);
     const losses: Losses = { files: [], services: [] };
     for (const rule of options.keepFiles === true ? [] : (model.sync ?? [])) {
@@ -108,7 +116,7 @@ export class JoiningServices {
     const { node, options, replicated } = this;
 
     node.atUndo(async () => {
-      await (await loadFoundFiles()).restoreFoundFiles(this.machine, options.stateDir);
+      await (await loadSync(this.machine))?.restoreFoundFiles(this.machine, options.stateDir);
       await node.release(replicated, { hasLatestData: false, starts: false });
     });
     for (const resource of this.replaced)

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { runCommandLine } from "../../cli.js";
+import { runCommandLine } from "../../testkit/command-line.js";
 import { machine } from "../../testkit/real-machine.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 

@@ -17,13 +17,13 @@ import { takenUnits } from "../../node/host/taken-units.js";
 import { askCosts } from "../../node/peers/ask-forecast.js";
 import { isCollision } from "../../node/reconfigure/revision.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
-import { loadFoundFiles } from "../sync/index.js";
 import { copiesOf, isIndispensable } from "./copies.js";
 import { statusOf } from "./edit-members.js";
 import { giveBack, type GiveBackOptions } from "./give-back.js";
 import { NewNode } from "./new-node.js";
 import { type Outcome, report } from "./outcome.js";
 import { Resignation } from "./resign.js";
+import { loadSync } from "../../node/service-files/sync.js";
 
 export interface LeaveOptions extends OperateOptions, GiveBackOptions {
   readonly force?: boolean;
@@ -59,7 +59,8 @@ export function leave(machine: Machine, options: LeaveOptions, shown: Terminal):
     if ((await confirmation(machine, options, false)(question)) !== true)
       throw new Error("cancelled; nothing was changed");
     const peers = {
-      onPeers: status ? await (await loadFoundFiles()).groupsOnPeers(machine, runDir, status.node) : [],
+      onPeers:
+        (status && (await (await loadSync(machine))?.groupsOnPeers(machine, runDir, status.node))) ?? [],
       areUnreachable: !hasLeft && (status === undefined || heardPeers(status).length === 0),
     };
     const told =

@@ -1,7 +1,7 @@
 // Makes this machine a node, for `init` and `join`: checks a configuration, writes it, takes its services from systemd, and starts the daemon. Each
 // step records how it is undone, so that a failure leaves the machine as it was.
 import { basename, dirname, join, resolve } from "node:path";
-import type { KeyDirectory } from "@systole/auth-sealed/keys";
+import type { KeyDirectory } from "@systole/sdk/internal/key-directory";
 import { type ClusterModel, specOf } from "@systole/core";
 import { errorText, type Release, SystoleError } from "@systole/core/ports";
 import { SystemdUnits } from "@systole/sdk/node";
@@ -291,6 +291,10 @@ export class NewNode {
       resolve(runDir) === DEFAULT_RUN_DIRECTORY;
     const signal = timeLimit(this.machine.clock, STEP_MS);
     if (!isUsual || !(await this.machine.systemd.hasService(UNIT, signal))) return undefined;
+    // The unit of the package would start the standard program in place of this one.
+    const { program } = this.machine.installation;
+    if (program !== undefined && !(await this.units.commandOf(UNIT, signal)).includes(program))
+      return undefined;
     const shown = await this.units.systemctl.show([UNIT], ["UnitFileState"], signal);
     return shown.ok ? shown.value[0]?.UnitFileState : undefined;
   }

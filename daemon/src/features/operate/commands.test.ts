@@ -6,7 +6,7 @@ import { systole } from "../../testkit/command-line.js";
 import { sampleStatus } from "../../testkit/sample-status.js";
 import { TemporarySocket } from "../../testkit/temporary-socket.js";
 import { recordLines } from "../status/status.js";
-import { nodeMetrics } from "../web/metrics.js";
+import { nodeMetrics } from "../../../../plugins/web/src/metrics.js";
 
 let daemon: TemporarySocket;
 let current = sampleStatus();

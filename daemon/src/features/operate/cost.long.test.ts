@@ -1,6 +1,6 @@
 import type { Loss } from "@systole/core";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { runCommandLine } from "../../cli.js";
+import { runCommandLine } from "../../testkit/command-line.js";
 import type { Answer, PeerAccess } from "../../node/control/cluster-handle.js";
 import { forecastService } from "../../node/peers/forecast-service.js";
 import type { ClusterStatus } from "../../node/status/status-document.js";

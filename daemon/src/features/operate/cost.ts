@@ -13,7 +13,6 @@ import { copyText, replicationBehind, replicationOf, successorsOf } from "../../
 import type { Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { switchoverCosts, switchoverText } from "../../node/status/switchover-costs.js";
-import { loadAwaitCopy } from "../sync/index.js";
 
 export type CostOptions = OperateOptions & { readonly yes?: boolean };
 
@@ -105,7 +104,7 @@ async function warnOfFiles(
       : (owner === vacated) !== (request.command === "takeover"),
   );
   const names = moved.map(({ key, copyOf = key }) => copyOf);
-  const texts = await (await loadAwaitCopy()).copyWarnings(machine, runDir, self, names);
+  const texts = await (await import("./copy-warnings.js")).copyWarnings(machine, runDir, self, names);
   warnOf(
     texts.map((text) => ({ text })),
     err,

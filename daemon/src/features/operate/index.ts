@@ -1,16 +1,25 @@
 // Moves, stops and restarts groups, and changes nodes and attributes.
-import type { Feature } from "../../node/feature.js";
+import { definePlugin } from "@systole/sdk/define";
 import { commands } from "./commands.js";
+import { CommandLine } from "../../node/ports.js";
+import type { Plugin } from "@systole/core/ports";
 
-export const operate: Feature = {
+export const operate: Plugin = definePlugin({
   name: "operate",
-  commands,
-  examples: {
-    "move web": "move one group to another node",
-    "restart nginx": "restart one resource where it runs",
-    "ban web bravo": "keep a group off a node until `systole clear web`",
-    "disable web": "stop a group, and those that need it, until `systole enable web`",
-    standby: "move all groups of this node to other nodes",
-    "node add third": "add a node to the cluster",
+  runtimes: ["node"],
+  register(host) {
+    host.provide(CommandLine, "operate", {
+      useValue: {
+        commands,
+        examples: {
+          "move web": "move one group to another node",
+          "restart nginx": "restart one resource where it runs",
+          "ban web bravo": "keep a group off a node until `systole clear web`",
+          "disable web": "stop a group, and those that need it, until `systole enable web`",
+          standby: "move all groups of this node to other nodes",
+          "node add third": "add a node to the cluster",
+        },
+      },
+    });
   },
-};
+});

@@ -1,7 +1,7 @@
 // Tests `systole plugin new`, `systole plugin test` and `systole plugin list`.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CONTRACT_PORTS, runSubjects, type PluginSubjects } from "@systole/sdk/testkit";
+import { CONTRACT_PORTS, type PluginSubjects, runSubjects, subjectsWith } from "@systole/sdk/testkit";
 import { beforeEach, describe, expect, it } from "vitest";
 import { systole } from "../../testkit/command-line.js";
 import { machine } from "../../testkit/real-machine.js";
@@ -34,7 +34,8 @@ describe("systole plugin new", () => {
     const { default: subjects } = (await import(`../../../templates/${port}/contract.ts`)) as {
       readonly default: PluginSubjects;
     };
-    const reports = await runSubjects(subjects);
+    const { default: plugin } = await import(`../../../templates/${port}/index.ts`);
+    const reports = await runSubjects(subjectsWith(plugin, subjects));
     expect(reports.map((report) => `${report.port} ${report.name}`)).toEqual(
       portsOf(port).map((one) => `${one} template-name`),
     );

@@ -8,6 +8,7 @@ import type { NewPluginOptions } from "./new-plugin.js";
 import type { PackOptions } from "./pack-plugin.js";
 import { PLUGIN_KINDS } from "./plugin-kinds.js";
 import type { TestPluginOptions } from "./test-plugin.js";
+import type { DevelopOptions } from "./develop-plugin.js";
 
 export const commands: Commands = (program, terminal, machine) => {
   const plugin = program
@@ -40,9 +41,11 @@ export const commands: Commands = (program, terminal, machine) => {
       "run a plugin in a daemon of its own; build it and start again whenever a source file changes",
     )
     .argument("[path]", "directory of the package", ".")
-    .action(async (path: string) => {
+    .option("--two-nodes", "start two daemons, so that a transport has a peer and a fence device a target")
+    .option("--inspect", "let a debugger connect at 127.0.0.1:9229, and to a second daemon at port 9230")
+    .action(async (path: string, options: DevelopOptions) => {
       const { developPlugin } = await import("./develop-plugin.js");
-      return untilInterrupted(machine, (signal) => developPlugin(machine, path, terminal, signal));
+      return untilInterrupted(machine, (signal) => developPlugin(machine, path, options, terminal, signal));
     });
   addCommandsForPackages(plugin, terminal, machine);
   addCommandsForClusters(plugin, terminal, machine);

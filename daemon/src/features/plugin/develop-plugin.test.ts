@@ -14,7 +14,7 @@ beforeEach(() => {
 
 function write(path: string, text: string): void {
   mkdirSync(join(root, path, ".."), { recursive: true });
-  writeFileSync(join(root, path), text);
+  writeFileSync(join(root, path), text, { mode: 0o600 });
 }
 
 it("runs every agent of the plugin, selects its other providers, and passes its configuration on", async () => {
@@ -25,11 +25,12 @@ it("runs every agent of the plugin, selects its other providers, and passes its 
     { port: "notifier", name: "flag" },
     { port: "store", name: "shelf" },
   ];
-  const text = clusterFor(provided, { directory: "/run" });
+  const text = clusterFor(provided, { directory: "/run" }, ["dev"], "..");
   expect(text).toContain("with: { directory: /run }");
   expect(text).toContain("notifiers: [horn, flag]\n");
   expect(text).toContain("store: shelf\n");
   write("dev/systole.yaml", text);
+  write("node_modules/.systole-dev/key", "3f9c1a7e5b2d48f6a0c4e8b1d7f35a92");
   const manifest = { name: "lamps", version: "1.0.0", type: "module", exports: "./index.js" };
   write("package.json", JSON.stringify({ ...manifest, peerDependencies: { "@systole/sdk": "^1.0.0" } }));
   write(

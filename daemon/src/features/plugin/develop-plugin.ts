@@ -1,5 +1,5 @@
 // `systole plugin dev`: builds a plugin and runs it in a daemon with directories and a cluster of its own, and again after each change.
-import { dirname, join, relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { commandLine } from "@systole/core/command-lines";
 import { errorText } from "@systole/core/errors";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
@@ -17,17 +17,30 @@ const CONFIGURATION = "dev";
 /** Debounces changes, because editors write a file in several steps. */
 const QUIET_MS = 150;
 const STOP_MS = 15_000;
+/** For the state, the sockets and the key, relative to the package. */
+const STORAGE = "node_modules/.systole-dev";
+const DEBUGGER_PORT = 9229;
+
+export interface DevelopOptions {
+  readonly twoNodes?: boolean;
+  readonly inspect?: boolean;
+}
+
+/** The directory of each node's systole.yaml, relative to the package. */
+const ONE_NODE = { dev: CONFIGURATION };
+const TWO_NODES = { alpha: `${CONFIGURATION}/alpha`, bravo: `${CONFIGURATION}/bravo` };
 
 /** Resolves to the exit code when `signal` aborts. Throws `PLUGIN_MISSING` if there is no package in the directory. */
 export async function developPlugin(
   machine: Machine,
   path: string,
+  options: DevelopOptions,
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<number> {
   const directory = packageAt(machine.files, path);
   linkSdk(machine, directory);
-  const sandbox = new Sandbox(machine, directory, terminal);
+  const sandbox = new Sandbox(machine, directory, options, terminal);
   // npm forwards Ctrl-C, so it arrives twice. The second signal must not interrupt the shutdown.
   const endIgnoring = machine.process.onSignal("SIGINT", () => undefined);
   // Watches do not keep the process alive.
@@ -103,48 +116,58 @@ class Changes {
   }
 }
 
-/** The daemon that runs the plugin, with a directory of its own for its state and its sockets. */
+/** The daemons that run the plugin, each with a directory of its own for its state and its sockets. */
 class Sandbox {
   private readonly storage: string;
-  private readonly configuration: string;
-  private daemon: Running | undefined;
+  private readonly nodes: Readonly<Record<string, string>>;
+  private daemons: readonly Running[] = [];
 
   constructor(
     private readonly machine: Machine,
     private readonly directory: string,
+    private readonly options: DevelopOptions,
     private readonly terminal: Terminal,
   ) {
-    this.storage = join(directory, "node_modules/.systole-dev");
-    this.configuration = join(directory, CONFIGURATION, "systole.yaml");
+    this.storage = join(directory, STORAGE);
+    this.nodes = options.twoNodes === true ? TWO_NODES : ONE_NODE;
+    machine.files.blocking.makeDirectory(this.storage);
+    machine.files.blocking.write(join(this.storage, "key"), machine.system.randomBytes(32).toString("hex"), {
+      mode: 0o600,
+    });
   }
 
-  /** Builds the plugin and restarts the daemon. The old daemon keeps running if the build fails. */
+  /** Builds the plugin and restarts the daemons. The old ones keep running if the build fails. */
   async renew(): Promise<void> {
     if (!(await this.build())) return;
-    await this.daemon?.stop();
-    if (!this.machine.files.blocking.exists(this.configuration) && !(await this.configure())) return;
-    const places = ["--state-dir", join(this.storage, "state"), "--run-dir", join(this.storage, "run")];
-    const args = [
-      "run",
+    await this.stop();
+    if (await this.configure())
+      this.daemons = Object.entries(this.nodes).map((node, at) => this.start(...node, at));
+  }
+
+  private start(node: string, haDirectory: string, position: number): Running {
+    const [runtime, ...program] = this.machine.process.launcher;
+    const [stateDir, runDir] = [join(this.storage, node, "state"), join(this.storage, node, "run")];
+    const places = [
       "--ha-dir",
-      dirname(this.configuration),
-      "--node",
-      "dev",
-      "--no-client-api",
-      ...places,
+      join(this.directory, haDirectory),
+      "--state-dir",
+      stateDir,
+      "--run-dir",
+      runDir,
     ];
-    const daemon = new Running(
-      this.machine,
-      this.machine.installation.runtime.path,
-      [...this.machine.process.launcher.slice(1), ...args],
-      this.directory,
-    );
-    this.daemon = daemon;
+    const inspect = this.options.inspect === true ? [`--inspect=127.0.0.1:${DEBUGGER_PORT + position}`] : [];
+    const args = [...inspect, ...program, "run", "--node", node, "--no-client-api", ...places];
+    const daemon = new Running(this.machine, runtime, args, this.directory);
     this.say(
       "cyan",
-      `started; for its status: ${commandLine`systole status --run-dir ${relative(resolve("."), join(this.storage, "run"))}`}`,
+      `started ${node}; for its status: ${commandLine`systole status --run-dir ${relative(resolve("."), runDir)}`}`,
     );
-    void this.reportEnd(daemon);
+    void this.reportEnd(node, daemon);
+    return daemon;
+  }
+
+  private async stop(): Promise<void> {
+    await Promise.all(this.daemons.map((daemon) => daemon.stop()));
   }
 
   /** Returns whether the build succeeded. */
@@ -155,18 +178,31 @@ class Sandbox {
     return isBuilt;
   }
 
-  /** Writes a cluster for the plugin, which authors change as they like. Returns whether that was possible. */
+  /** Writes a cluster for the plugin unless there is one, which authors change as they like. Returns whether there is one now. */
   private async configure(): Promise<boolean> {
-    const { directory, configuration } = this;
+    const { directory, nodes } = this;
+    const pathIn = (place: string): string => join(directory, place, "systole.yaml");
+    const lacks = (place: string): boolean => !this.machine.files.blocking.exists(pathIn(place));
+    if (!Object.values(nodes).some(lacks)) return true;
     try {
       const loaded = await loadPlugin(this.machine, { use: ".", from: { specifier: directory, directory } });
       if ("problem" in loaded) throw new Error(loaded.problem);
-      const { config } = await subjectsOf(this.machine, directory);
+      const { config, peerConfig = config } = await subjectsOf(this.machine, directory);
       const { provided, problems } = await providersOf(loaded.plugin, config);
       if (problems.length > 0) throw new Error(problems.join("\n"));
-      this.machine.files.blocking.makeDirectory(dirname(configuration));
-      this.machine.files.blocking.write(configuration, clusterFor(provided, config));
-      this.say("cyan", `wrote ${configuration}, the cluster in which the plugin runs`);
+      for (const [at, place] of Object.values(nodes)
+        .entries()
+        .filter(([, one]) => lacks(one))) {
+        this.machine.files.blocking.makeDirectory(join(directory, place));
+        const text = clusterFor(
+          provided,
+          at === 0 ? config : peerConfig,
+          Object.keys(nodes),
+          relative(place, "."),
+        );
+        this.machine.files.blocking.write(pathIn(place), text);
+        this.say("cyan", `wrote ${pathIn(place)}, the cluster in which the plugin runs`);
+      }
       return true;
     } catch (error) {
       this.say("red", errorText(error));
@@ -175,13 +211,13 @@ class Sandbox {
   }
 
   async close(): Promise<void> {
-    await this.daemon?.stop();
+    await this.stop();
     this.machine.files.blocking.remove(this.storage, "tree");
   }
 
-  private async reportEnd(daemon: Running): Promise<void> {
+  private async reportEnd(node: string, daemon: Running): Promise<void> {
     const code = await daemon.ended;
-    if (!daemon.isStopping) this.say("red", `the daemon ended with ${code}; waiting for a change`);
+    if (!daemon.isStopping) this.say("red", `the daemon of ${node} ended with ${code}; waiting for a change`);
   }
 
   private say(style: "red" | "cyan", text: string): void {
@@ -223,8 +259,13 @@ class Running {
   }
 }
 
-/** The text of a systole.yaml for one node that uses everything the plugin provides. */
-export function clusterFor(provided: readonly Provided[], config: unknown): string {
+/** The text of a systole.yaml that uses everything the plugin provides. `root`: the path from that file to the package. */
+export function clusterFor(
+  provided: readonly Provided[],
+  config: unknown,
+  nodes: readonly string[],
+  root: string,
+): string {
   const selections = PLUGIN_KINDS.map(({ port, use }) => {
     const names = provided.filter((one) => one.port === port).map(({ name }) => name);
     return names.length === 0 ? "" : use(use("").endsWith("[]\n") ? names.join(", ") : (names[0] ?? ""));
@@ -235,14 +276,13 @@ export function clusterFor(provided: readonly Provided[], config: unknown): stri
     (name) => `  ${keyText(name)}: { agent: ${inline(name)}, monitor: { every: 2s } }\n`,
   );
   const groups = agents.length === 0 ? "" : `groups:\n  dev: { resources: ${inline(agents)} }\n`;
-  return `# The cluster of one node in which \`systole plugin dev\` runs this plugin. Change it as you like; docs/systole-yaml.md explains the keys.
+  return `# The cluster in which \`systole plugin dev\` runs this plugin. Change it as you like; docs/systole-yaml.md explains the keys.
 cluster: dev
-nodes: { dev: { address: 127.0.0.1 } }
+nodes: ${inline(Object.fromEntries(nodes.map((node) => [node, {}])))}
 media:
-  - unicast: { interface: lo, port: 16694 }
-authentication: { method: crc }
-security: { insecure: true } # its messages never leave this machine
+  - broadcast: { interface: lo, port: 16694 }
+authentication: { method: sha1, key: { file: ${root}/${STORAGE}/key } }
 plugins:
-  - use: ..${settings}
+  - use: ${root}${settings}
 ${selections.join("")}${resources.length === 0 ? "" : `resources:\n${resources.join("")}`}${groups}`;
 }

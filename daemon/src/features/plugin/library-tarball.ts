@@ -23,8 +23,9 @@ interface Tarball {
   readonly bytes: Uint8Array;
 }
 
-/** The manifest is written anew, and only this program loads `dist/bundle`. The rest exists only in a checkout. */
-const LEFT_OUT = /^package\.json$|^(dist\/bundle|src|node_modules)\/|\.test\.|\.map$|tsconfig|tsbuildinfo/;
+/** The manifest is written anew, and only this program loads `dist/bundle`, apart from its functions. The rest exists only in a checkout. */
+const LEFT_OUT =
+  /^package\.json$|^dist\/bundle\/(?!function-)|^(src|node_modules)\/|\.test\.|\.map$|tsconfig|tsbuildinfo/;
 
 /** Our packages that `name` needs are bundled with it, except `peers`, which its user installs. Other packages come from the registry. */
 export async function libraryTarball(

@@ -102,6 +102,7 @@ function pascal(name: string): string {
 function filled(text: string, kind: PluginKind, name: string): string {
   return text
     .replaceAll("template-package", packageName(kind, name))
+    .replaceAll("template-with", kind.with === undefined ? "" : `\n    with: ${kind.with}`)
     .replaceAll("template-kind", kind.port)
     .replaceAll("template-sdk", HOST_SDK_VERSION)
     .replaceAll("template-use\n", kind.use(name))

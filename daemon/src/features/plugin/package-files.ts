@@ -14,7 +14,7 @@ interface Manifest {
 }
 
 const NEVER = ["node_modules/**", "**/.git/**", "*.tgz"];
-const FOR_COMPILERS = ["**/*.d.{ts,mts,cts}", "**/*.{js,mjs,cjs,ts}.map", "**/*.tsbuildinfo"];
+const FOR_COMPILERS = ["**/*.d.{ts,mts,cts}", "**/*.{ts,mts,cts}.map", "**/*.tsbuildinfo"];
 
 /** By path in the archive: the file on this machine. `isWhole`: also hidden files, and those that `files` of package.json leaves out. */
 export function packageFiles(files: Files, directory: string, isWhole: boolean): ReadonlyMap<string, string> {
@@ -27,7 +27,9 @@ export function packageFiles(files: Files, directory: string, isWhole: boolean):
       "package.json",
       "{README,LICEN[CS]E,NOTICE}*",
     ];
-    const options = { cwd: source, dot: !isNarrowed, ignore: [...NEVER, ...FOR_COMPILERS] };
+    // The plugin's own source maps let a fault name its line.
+    const maps = place === "." ? [] : ["**/*.{js,mjs,cjs}.map"];
+    const options = { cwd: source, dot: !isNarrowed, ignore: [...NEVER, ...FOR_COMPILERS, ...maps] };
     for (const name of glob(files, patterns, options)) found.set(posix.join(place, name), join(source, name));
   }
   return found;

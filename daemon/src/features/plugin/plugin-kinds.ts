@@ -7,20 +7,47 @@ export interface PluginKind {
   readonly prefix: string;
   /** Returns the lines of systole.yaml that select the provider `name`. */
   readonly use: (name: string) => string;
+  /** An example of the configuration that the template needs. */
+  readonly with?: string;
 }
 
 const noSelection = () => "";
 
 export const PLUGIN_KINDS: readonly PluginKind[] = [
-  { port: "transport", prefix: "transport", use: (name) => `transports: [${name}]\n` },
-  { port: "authenticator", prefix: "auth", use: (name) => `authenticator: ${name}\n` },
+  {
+    port: "transport",
+    prefix: "transport",
+    with: "{ address: 192.0.2.1, peer: 192.0.2.2, port: 6941 }",
+    use: (name) => `transports: [${name}]\n`,
+  },
+  {
+    port: "authenticator",
+    prefix: "auth",
+    with: "{ keyFile: /etc/ha.d/plugin.key }",
+    use: (name) => `authenticator: ${name}\n`,
+  },
   { port: "resource-agent", prefix: "agent", use: noSelection },
-  { port: "fence-device", prefix: "fence", use: (name) => `fence: [${name}]\n` },
+  {
+    port: "fence-device",
+    prefix: "fence",
+    with: "{ url: https://pdu.example, nodes: [alpha, bravo] }",
+    use: (name) => `fence: [${name}]\n`,
+  },
   { port: "membership", prefix: "membership", use: (name) => `membership: ${name}\n` },
   { port: "resource-policy", prefix: "policy", use: (name) => `policy: ${name}\n` },
-  { port: "quorum", prefix: "quorum", use: (name) => `quorum: [${name}]\n` },
+  {
+    port: "quorum",
+    prefix: "quorum",
+    with: "{ url: https://witness.example }",
+    use: (name) => `quorum: [${name}]\n`,
+  },
   { port: "store", prefix: "store", use: (name) => `store: ${name}\n` },
-  { port: "notifier", prefix: "notifier", use: (name) => `notifiers: [${name}]\n` },
+  {
+    port: "notifier",
+    prefix: "notifier",
+    with: "{ url: https://chat.example/events }",
+    use: (name) => `notifiers: [${name}]\n`,
+  },
   { port: "check", prefix: "check", use: noSelection },
   { port: "command", prefix: "command", use: noSelection },
 ];

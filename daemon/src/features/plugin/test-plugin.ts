@@ -4,7 +4,13 @@ import { inspectComposition } from "@systole/core";
 // oxlint-disable-next-line no-restricted-imports -- only the tokens are used
 import * as ports from "@systole/core/ports";
 import { SystoleError, type Plugin } from "@systole/sdk";
-import { hasContract, runSubjects, type PluginSubjects, type SubjectReport } from "@systole/sdk/testkit";
+import {
+  hasContract,
+  type PluginSubjects,
+  runSubjects,
+  type SubjectReport,
+  subjectsWith,
+} from "@systole/sdk/testkit";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { sanitize, paint, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
@@ -57,7 +63,10 @@ async function reportOn(
   const { plugin, directory, packageName, version } = loaded;
   const subjects = await subjectsOf(machine, directory);
   const { problems, provided } = await providersOf(plugin, subjects.config);
-  const providers = await runSubjects(subjects, timeout === undefined ? undefined : timeout * 1000);
+  const providers = await runSubjects(
+    subjectsWith(plugin, subjects),
+    timeout === undefined ? undefined : timeout * 1000,
+  );
   const untested = provided
     .filter(
       ({ port, name }) =>

@@ -26,9 +26,9 @@ import {
 } from "../../node/status/replication.js";
 import type { Copy, Replication } from "../../node/status/replication-schema.js";
 import { whyBusy } from "../jobs/index.js";
-import { loadAwaitCopy } from "../sync/index.js";
 import type { Order } from "./replica-service.js";
 import { TestAnswer } from "./test-service.js";
+import { loadSync } from "../../node/service-files/sync.js";
 
 type Restart = Extract<RoutedOperation, { readonly command: "restart" }>;
 
@@ -86,8 +86,8 @@ export async function restartCopies(
     // The standbys take no settings that the primary refuses, so their restart would prove nothing.
     await testPrimary(primary, before, context);
     const standbys = running.flatMap((copy) => (copy.node === primary ? [] : copy.node));
-    const { whyNotCopied } = await loadAwaitCopy();
-    const notCopied = await whyNotCopied(group, [primary, ...standbys], context, signal);
+    const sync = await loadSync(context.machine);
+    const notCopied = await sync?.whyNotCopied(group, [primary, ...standbys], context, signal);
     if (notCopied !== undefined)
       throw new StepFailure(
         `the files of ${group} are not on all standbys: ${notCopied}; ${advised`systole diff ${group}`} compares them, and ${advised`systole sync ${group}`} copies them now`,

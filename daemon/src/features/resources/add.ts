@@ -14,12 +14,20 @@ import { requestOperation } from "../../node/control/operate.js";
 import { withSettings } from "../../node/reconfigure/edit-settings.js";
 import { loadResourceRules } from "../init/index.js";
 import { loadCopies } from "../nodes/index.js";
-import { loadLeftData, loadNeeds, loadSync, type Consent } from "../sync/index.js";
+import type { Consent } from "../../node/service-files/losses.js";
 import { type Addition, additionOf, type Database, type Wanted } from "./addition.js";
 import { membersIn, withAutoCopy, withPaths, withoutPaths, withWarm } from "./edit-groups.js";
 import { changeFile, type ChangeOptions, type FileChange } from "./file-change.js";
 import { newServices, lossesHere, expectLossesAgreed } from "./losses-of-nodes.js";
 import { expectOneDatabase } from "./used-data.js";
+import {
+  needsOnMachine,
+  needsSentences,
+  outermost,
+  ownFilesIn,
+} from "../../node/service-files/service-needs.js";
+import { expectNoDataLeft } from "../../node/service-files/left-data.js";
+import { hasSync, loadSync } from "../../node/service-files/sync.js";
 
 const LOOK_EVERY_MS = 200;
 const COPY_ATTEMPTS = 5;
@@ -131,7 +139,7 @@ async function applied(
     hasData || (isNew && copies.some(({ hasDoubts }) => hasDoubts))
       ? withSettings(draft, (file) => file.setIn(["groups", group, "prefer"], [change.status.node]))
       : draft;
-  const needs = options.everywhere && model ? await (await loadNeeds()).needsOnMachine(machine, model) : [];
+  const needs = options.everywhere && model ? await needsOnMachine(machine, model) : [];
   const individual = needs.flatMap(({ resource, paths, isIndividual }) =>
     isIndividual && model && groupOfMember(model, resource) === group ? paths : [],
   );
@@ -173,7 +181,7 @@ async function expectNoDataIn(
   added: readonly string[],
 ): Promise<void> {
   if (model !== undefined && added.length > 0)
-    await (await loadLeftData()).expectNoDataLeft(machine, model, (name) => added.includes(name));
+    await expectNoDataLeft(machine, model, (name) => added.includes(name));
 }
 
 async function undoneUnlessStarted(
@@ -267,7 +275,8 @@ async function copyFirst(
   change: FileChange,
   options: AddOptions,
 ): Promise<string | undefined> {
-  const [{ sync }, from] = [await loadSync(), change.status.node];
+  const [{ sync } = {}, from] = [await loadSync(machine), change.status.node];
+  if (sync === undefined) return undefined;
   const auto = `write \`copy: auto\` for ${group} under \`sync\``;
   // Without `from`, such a file is left out, and the status names it.
   if (hasDoubts) await sync(machine, group, { runDir: options.runDir, timeout: options.timeout }, SILENT);
@@ -319,11 +328,11 @@ async function copyFor(
   const needs = (await change.needsOnlyOf(draft, change.text)).filter((one) =>
     members.includes(one.resource),
   );
-  const { needsSentences, outermost, ownFilesIn } = await loadNeeds();
   const found = outermost(needs.flatMap((one) => (one.isIndividual ? [] : one.paths))).filter(
     (path) => !listed.some((one) => `${path}/`.startsWith(`${one}/`) || one.startsWith(`${path}/`)),
   );
-  const paths = sealing === "enforce" && !(isAuto && options.keepFiles === true) ? found : [];
+  const paths =
+    sealing === "enforce" && hasSync(machine) && !(isAuto && options.keepFiles === true) ? found : [];
   const owner = groups.find(({ key }) => key === group)?.owner;
   const isDue = paths.length > 0 && (isFirst || owner === node) && options.keepFiles !== true;
   const model = await change.modelOf(draft);

@@ -22,7 +22,7 @@ import type { InUse } from "../../node/reconfigure/questions.js";
 import { fingerprintOf } from "../../node/reconfigure/start-settings.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRequestApply } from "../apply/index.js";
-import { loadNeeds, type Needs } from "../sync/index.js";
+import { type Needs, needsOnMachine } from "../../node/service-files/service-needs.js";
 
 export interface ChangeOptions extends OperateOptions {
   readonly yes?: boolean;
@@ -93,7 +93,6 @@ export class FileChange {
 
   /** What the services of `text` need that `other` does not have, without the paths that those of `other` need too. */
   async needsOnlyOf(text: string, other: string): Promise<readonly Needs[]> {
-    const { needsOnMachine } = await loadNeeds();
     const [one, another] = [await this.modelOf(text), await this.modelOf(other)];
     if (one === undefined || another === undefined) return [];
     const [all, staying] = [

@@ -8,7 +8,16 @@ import { checked } from "../../node/control/call-answers.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import type { Service } from "../../node/peers/service.js";
 import { agentCalled } from "../../node/plugins/lone-setup.js";
-import { type Consent, loadLosses, type Losses } from "../sync/index.js";
+import {
+  type Consent,
+  dataOfRunning,
+  expectConsent,
+  FileList,
+  filesLost,
+  filesOfRule,
+  Losses,
+  serviceLost,
+} from "../../node/service-files/losses.js";
 import { type ChangeOptions, type FileChange } from "./file-change.js";
 
 const ASK_MS = 60_000;
@@ -29,7 +38,6 @@ export const lossesService: Service<Question> = {
   input: Question,
   forReaders: () => false,
   async answer(question, { machine, model, call }) {
-    const { FileList, filesLost, filesOfRule } = await loadLosses();
     const { copy, lists } = question;
     if (copy !== undefined && lists === true) return filesOfRule(machine, model(), { ...copy, exclude: [] });
     const losses = await lossesHere(machine, model(), question);
@@ -62,7 +70,6 @@ export async function lossesHere(
   model: ClusterModel,
   { services }: Question,
 ): Promise<Losses> {
-  const { dataOfRunning, serviceLost } = await loadLosses();
   const lines: string[] = [];
   for (const { agent: provider, name, args } of services) {
     const { agent } = (await agentCalled(machine, provider, model)) ?? {};
@@ -94,17 +101,13 @@ export async function expectLossesAgreed(
   options: Consent & ChangeOptions,
 ): Promise<void> {
   if (services.length === 0 && copy === undefined) return;
-  const sync = await loadLosses();
   const say = (line: string): void => void terminal.out.write(`${sanitize(line)}\n`);
   const all: Losses = { files: [], services: [] };
   for (const node of model.nodes.filter((one) => mayRun(model, group, one))) {
     const question = { services: node === serving ? [] : services, copy };
-    const answer = checked(
-      await askNode(machine, options.runDir, node, "losses", question, ASK_MS),
-      sync.Losses,
-    );
+    const answer = checked(await askNode(machine, options.runDir, node, "losses", question, ASK_MS), Losses);
     if (!answer.ok) say(`warning: what ${node} has of this service is not known: ${answer.reason}`);
     else for (const kind of ["files", "services"] as const) all[kind].push(...answer.value[kind]);
   }
-  await sync.expectConsent(machine, all, options, say, "add --everywhere");
+  await expectConsent(machine, all, options, say, "add --everywhere");
 }

@@ -67,7 +67,7 @@ describe("the guard of addresses", () => {
   );
 
   it("can be switched off", () => {
-    expect(lease({ systoleYaml: "addresses: { guard: off }\n" }).agent).not.toHaveProperty("guardMs");
+    expect(lease({ systoleYaml: "addresses: { guard: off }\n" }).agent).toHaveProperty("guardMs", "off");
     expect(lease({ systoleYaml: "addresses: { guard: auto }\n" }).agent).toMatchObject({ guardMs: 2300 });
     expect(lease({ systoleYaml: "addresses: { guard: 2s }\n" }).text).toContain("write `auto` or `off`");
   });
@@ -118,7 +118,7 @@ describe("the lease of addresses", () => {
       expect(text).toContain(
         `write \`guard: auto\` below \`addresses\` in systole.yaml, or \`deadtime ${least}\` or more`,
       );
-      expect(agent).not.toHaveProperty("leaseMs");
+      expect(agent).toHaveProperty("leaseMs", "off");
       expect(lease({ keepalive, deadtime }).problems).toEqual([]);
     },
   );
@@ -136,7 +136,7 @@ describe("the lease of addresses", () => {
       systoleYaml: "addresses: { lease: off, guard: off }\n",
     });
     expect(off).toMatchObject({ agent: { deadMs: 1000 }, problems: [] });
-    expect(off.agent).not.toHaveProperty("leaseMs");
+    expect(off.agent).toHaveProperty("leaseMs", "off");
     const written = lease({ deadtime: "10", systoleYaml: "addresses: { lease: 2s }\n" });
     expect(written).toMatchObject({ agent: { leaseMs: 2000, deadMs: 10_000 }, problems: [] });
     expect(lease({ systoleYaml: "addresses: { lease: auto }\n" })).toMatchObject({

@@ -10,7 +10,6 @@ import {
   type ResourceSpec,
 } from "@systole/core/ports";
 import { definedFields } from "../../kit/defined-fields.js";
-import type { Installation } from "../../kit/machine.js";
 import { arbiterModel } from "./arbiter.js";
 import { memberNames, type ClusterSettings } from "./cluster-settings.js";
 import { settingsIn, type Sections, SECTION } from "./feature-settings.js";
@@ -39,11 +38,7 @@ export const DEFAULT_CLIENT_ACCESS: readonly ClientAccess[] = [
 ];
 
 /** With errors in the configuration the model is as complete as they allow. */
-export function buildModel(
-  installation: Installation,
-  parts: ModelParts,
-  sections: Sections = {},
-): ClusterModel {
+export function buildModel(parts: ModelParts, sections: Sections = {}): ClusterModel {
   const { self, cluster, timings, yaml, groups } = parts;
   const isolation = isolationOf(yaml, cluster.pings.length);
   const isWhole = cluster.writtenIn === "systole.yaml";
@@ -70,7 +65,7 @@ export function buildModel(
     ipfail: cluster.ipfail !== undefined,
     operationTimeoutMs: OPERATION_TIMEOUT_MS,
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
-    ...optionalParts(installation, parts, sections),
+    ...optionalParts(parts, sections),
     plugins: pluginsOf(parts, agents),
     providers: providersOf(parts, policy, ownDevices),
     ...(hasFencing(yaml, ownDevices) && { fencing: fencingConfig(yaml, ownDevices) }),
@@ -200,11 +195,7 @@ function furtherInstances(
   ).flat();
 }
 
-function optionalParts(
-  installation: Installation,
-  parts: ModelParts,
-  sections: Sections,
-): Partial<ClusterModel> {
+function optionalParts(parts: ModelParts, sections: Sections): Partial<ClusterModel> {
   const { cluster, timings, yaml } = parts;
   const timeoutSeconds = Math.ceil((timings.deadMs + WATCHDOG_MARGIN_MS) / 1000);
   const requests = Object.entries(yaml.resources ?? {}).flatMap(([name, resource]) => {
@@ -228,7 +219,10 @@ function optionalParts(
       clientEnvironment: scriptEnvironment(parts),
     }),
     ...Object.fromEntries([
-      ...settingsIn(installation, yaml).map(([one, value]) => [one.key, one.toModel(value)]),
+      ...settingsIn(parts.installation, yaml).map(({ key, settings, written }) => [
+        key,
+        settings.value?.(written) ?? written,
+      ]),
       ...Object.entries(sections).flatMap(([key, { value }]) =>
         value === undefined ? [] : [[SECTION + key, value]],
       ),
@@ -247,7 +241,7 @@ function clientAccess(cluster: ClusterSettings): readonly ClientAccess[] {
 
 /** The names of the providers: those that the settings need, and those that systole.yaml adds or replaces. */
 function providersOf(
-  { cluster, authKeys, yaml }: ModelParts,
+  { cluster, authKeys, yaml, installation }: ModelParts,
   policy: string,
   ownDevices: readonly string[],
 ): ClusterModel["providers"] {
@@ -257,7 +251,7 @@ function providersOf(
     // Without a signing key only sealed frames are accepted.
     ...(authKeys.sign !== undefined && { authenticator: "classic" }),
     transports: transportsOf(cluster),
-    companions: [CLIENT_API],
+    companions: CLIENT_API in installation.onDemand ? [CLIENT_API] : [],
     ...(ownDevices.length > 0 && { fenceDevices: ownDevices }),
     services: { network: "linux" },
   };

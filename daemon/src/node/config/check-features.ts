@@ -1,4 +1,4 @@
-// Checks the keys of features and plugins against the rest of the configuration, and against this machine.
+// Checks the keys of plugins against the rest of the configuration, and against this machine.
 import { groupProblem } from "./check-cluster.js";
 import type { WrittenGroup } from "./cluster-settings.js";
 import { type SettingsSurroundings, checkFiles, settingsIn } from "./feature-settings.js";
@@ -18,6 +18,8 @@ export function checkFeatures(
   });
   for (const [key, { files = [] }] of Object.entries(file.sections ?? {}))
     checkFiles(files, below(key), found);
-  for (const [one, value] of settingsIn(around.machine.installation, file.settings))
-    one.check(value, below(one.key), found);
+  for (const { key, settings, written } of settingsIn(around.machine.installation, file.settings)) {
+    checkFiles(settings.files?.(written) ?? [], below(key), found);
+    settings.check?.(written, below(key), found);
+  }
 }

@@ -3,7 +3,7 @@
 import { isIP, isIPv4, isIPv6 } from "node:net";
 import type { ClientAccess, ClientProgram } from "@systole/core";
 import { nameInGroup, type Failback } from "@systole/core/ports";
-import { clusterProblem } from "@systole/transport-mqtt/names";
+import { clusterProblem } from "@systole/sdk/internal/broker-names";
 import type { Word } from "./config-file.js";
 import type { Located, Position, Problems } from "./problem.js";
 

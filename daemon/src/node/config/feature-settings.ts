@@ -1,8 +1,8 @@
-// The keys of systole.yaml that belong to features. Each has the same name in the model. All nodes agree on its value, which may change while they run.
+// The keys of systole.yaml that belong to the plugins of the program. Each has the same name in the model. All nodes agree on its value, which may change while they run.
 import { dirname, basename } from "node:path";
 import { advised } from "@systole/core/command-lines";
 import type { GenericIssue } from "valibot";
-import type { NeededFile } from "@systole/sdk/daemon";
+import { type NeededFile, Settings } from "@systole/sdk/daemon";
 import type { ClusterModel } from "@systole/core";
 import type { Machine, Installation } from "../../kit/machine.js";
 import type { SchemaOf } from "../../kit/schemas.js";
@@ -11,17 +11,16 @@ import type { MachineFacts } from "./machine-facts.js";
 import type { Position, Problems } from "./problem.js";
 import type * as parts from "./systole-yaml/schema-parts.js";
 import type { SealingChoice } from "./sealing-choice.js";
+import { offered } from "../../kit/plugins.js";
 
-/** Passed to a feature, because every command loads the features, and most need no schema. */
+/** Passed to a plugin, because every command loads the plugins, and most need no schema. */
 export type SchemaParts = typeof parts;
 
-export interface Settings<Written = unknown> {
-  readonly key: string;
+/** The port `Settings`, as a bundled plugin may implement it. */
+export interface BundledSettings<Written = unknown> extends Omit<Settings<Written>, "schema"> {
   schema(parts: SchemaParts): SchemaOf<Written>;
   /** Checks the value against the rest of the configuration, and against this machine. */
-  check(written: Written, surroundings: SettingsSurroundings, problems: Problems): void;
-  /** Must be JSON. */
-  toModel(written: Written): unknown;
+  check?(written: Written, surroundings: SettingsSurroundings, problems: Problems): void;
 }
 
 export interface SettingsSurroundings {
@@ -35,22 +34,28 @@ export interface SettingsSurroundings {
   readonly facts: MachineFacts;
 }
 
-export const FeatureSettings = ownToken<Settings>("settings");
+/** By their keys. */
+export const settingsOfPlugins = (installation: Installation): ReadonlyMap<string, BundledSettings> =>
+  offered(installation, Settings);
+
+export const keysOfPlugins = (installation: Installation): readonly string[] => [
+  ...settingsOfPlugins(installation).keys(),
+];
 
 /** The settings that a file or a model has, with their values. */
 export function settingsIn(
   installation: Installation,
   values: object,
-): readonly (readonly [Settings, unknown])[] {
-  return installation
-    .offered(FeatureSettings)
-    .flatMap((one) => (one.key in values ? [[one, Reflect.get(values, one.key)] as const] : []));
+): readonly { readonly key: string; readonly settings: BundledSettings; readonly written: unknown }[] {
+  return [...settingsOfPlugins(installation)].flatMap(([key, settings]) =>
+    key in values ? { key, settings, written: Reflect.get(values, key) as unknown } : [],
+  );
 }
 
 /** The part of the model that the core reads. */
 export function withoutSettings(installation: Installation, model: ClusterModel): ClusterModel {
   const rest = { ...model };
-  for (const { key } of installation.offered(FeatureSettings)) Reflect.deleteProperty(rest, key);
+  for (const key of keysOfPlugins(installation)) Reflect.deleteProperty(rest, key);
   return rest;
 }
 
@@ -66,14 +71,14 @@ export type Sections = Readonly<
   >
 >;
 
-/** Asks the plugins of a file about `keys`, which Systole does not know. */
-export type SectionReader = (
-  machine: Machine,
-  text: string,
-  haDirectory: string,
-  keys: readonly string[],
-) => Promise<Sections>;
-export const SectionReader = ownToken<SectionReader>("section-reader");
+/** What only the code of the plugins in a file can tell. This is a port, because the code that reads a configuration may not import the loader. */
+export interface PluginQuestions {
+  /** `keys`: those that the program does not know. */
+  sections(machine: Machine, text: string, haDirectory: string, keys: readonly string[]): Promise<Sections>;
+  agents(machine: Machine, model: ClusterModel): Promise<readonly string[]>;
+}
+
+export const PluginQuestions = ownToken<PluginQuestions>("plugin-questions");
 
 /** The prefix keeps such a key apart from the model's own fields. */
 export const SECTION = "section ";
@@ -101,16 +106,12 @@ export function checkFiles(
   }
 }
 
-/** Stands for `pluginAgentsOf`, because the code that reads a configuration may not import the code that loads plugins. */
-export type PluginAgents = (machine: Machine, model: ClusterModel | undefined) => Promise<readonly string[]>;
-export const PluginAgents = ownToken<PluginAgents>("plugin-agents");
-
-/** The entries of a file's mapping that belong to features and plugins. */
+/** The entries of a file's mapping that belong to plugins. */
 export function writtenSections(
   installation: Installation,
   written: unknown,
   sections: Sections = {},
 ): readonly (readonly [string, unknown])[] {
-  const keys = [...installation.offered(FeatureSettings).map(({ key }) => key), ...Object.keys(sections)];
+  const keys = [...keysOfPlugins(installation), ...Object.keys(sections)];
   return Object.entries(written ?? {}).filter(([key]) => keys.includes(key));
 }

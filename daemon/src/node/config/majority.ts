@@ -1,5 +1,5 @@
 // The entry of the plugin quorum-majority in a configuration.
-import type { TieBreaker } from "@systole/quorum-majority/votes";
+import type { TieBreaker } from "@systole/sdk/internal/votes";
 
 interface PluginEntry {
   readonly use: string;

@@ -20,6 +20,7 @@ import type { AddressSafety } from "./address-safety.js";
 import type { ResourceMeaning } from "./check-cluster.js";
 import type { AuthKeys } from "./signing-keys.js";
 import type { SealingChoice } from "./sealing-choice.js";
+import type { Installation } from "../../kit/machine.js";
 
 export interface ModelParts {
   readonly self: string;
@@ -36,6 +37,7 @@ export interface ModelParts {
   readonly yaml: SystoleYaml;
   /** The directory of the configuration; relative paths of plugins start there. */
   readonly directory: string;
+  readonly installation: Installation;
 }
 
 /** The plugin to which heartbeat's client programs connect. */
@@ -46,7 +48,7 @@ const MQTT = "transport-mqtt";
 
 /** `agents`: names of the agents that the groups need. */
 export function pluginsOf(parts: ModelParts, agents: ReadonlySet<string>): readonly PluginUse[] {
-  const { self, cluster, timings, authKeys, sealing, yaml, directory } = parts;
+  const { self, cluster, timings, authKeys, sealing, yaml, directory, installation } = parts;
   const stonith = stonithPlugin(self, cluster);
   const needed: readonly PluginUse[] = [
     { use: "net-linux" },
@@ -56,11 +58,15 @@ export function pluginsOf(parts: ModelParts, agents: ReadonlySet<string>): reado
       : [{ use: "auth-classic", with: { sign: authKeys.sign, keys: authKeys.keys } }]),
     ...agentPlugins(parts, agents),
     ...(stonith === undefined ? [] : [stonith]),
-    clientApi(cluster, timings),
+    ...(CLIENT_API in installation.onDemand ? [clientApi(cluster, timings)] : []),
     // Loaded also without sealing, so that sealing can begin without a restart.
     { use: "auth-sealed", with: { self, ...sealing } },
   ];
-  const named = (yaml.plugins ?? []).map((entry) => pluginUse(withWeights(entry, yaml), directory));
+  const written = yaml.plugins ?? [];
+  const implied = installation.implied.flatMap((use) =>
+    written.some((one) => one.use === use) ? [] : { use },
+  );
+  const named = [...written, ...implied].map((entry) => pluginUse(withWeights(entry, yaml), directory));
   // Only loaded: the link to an arbiter has its own configuration, which can change while the daemon runs.
   const lacksHttp = yaml.arbiter !== undefined && !named.some(({ use }) => use.endsWith(ARBITER_TRANSPORT));
   if (lacksHttp) named.push({ use: ARBITER_TRANSPORT, with: { links: {} } });
@@ -117,9 +123,9 @@ function agentPlugins(parts: ModelParts, agents: ReadonlySet<string>): readonly 
   const { leaseMs, exactLease, guardMs, probe, tickle, drainMs, cloud } = addresses;
   const held = {
     deadMs: timings.deadMs,
-    ...(leaseMs !== undefined && { leaseMs }),
+    leaseMs: leaseMs ?? "off",
     ...(exactLease === true && { exactLease }),
-    ...(guardMs !== undefined && { guardMs }),
+    guardMs: guardMs ?? "off",
     ...(!probe && { probe }),
     ...(tickle === false && { tickle }),
     ...(drainMs !== undefined && { drainMs }),

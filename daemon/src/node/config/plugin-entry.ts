@@ -11,3 +11,25 @@ export function originOf(
 ): PluginOrigin {
   return { specifier: use, directory, ...(digest !== undefined && { digest }) };
 }
+
+/** The plugins that need no entry, because other keys of systole.yaml configure them, and the port that each provides. See model-plugins.ts. */
+export const CONFIGURED_BY_SYSTOLE: Readonly<Record<string, string>> = {
+  "agent-command": "resource-agent",
+  "agent-haproxy": "resource-agent",
+  "agent-ipaddr": "resource-agent",
+  "agent-lsb": "resource-agent",
+  "agent-nginx": "resource-agent",
+  "agent-ocf": "resource-agent",
+  "agent-systemd": "resource-agent",
+  "api-heartbeat": "companion",
+  "api-pacemaker": "agent-programs",
+  "auth-classic": "authenticator",
+  "auth-sealed": "sealer",
+  "fence-stonith": "fence-device",
+  "net-linux": "network",
+  "transport-http": "transport",
+  "transport-mqtt": "transport",
+  "transport-ping": "transport",
+  "transport-serial": "transport",
+  "transport-udp": "transport",
+};

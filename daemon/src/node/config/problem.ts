@@ -203,6 +203,7 @@ export const PROBLEM_CODES = [
   "watchdog.duplicate",
   "watchdog.missing",
   "watchdog.unsafe",
+  "yaml.authenticator-unused",
   "yaml.contradiction",
   "yaml.duplicate",
   "yaml.file-unread",

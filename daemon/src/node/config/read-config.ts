@@ -24,7 +24,7 @@ import { checkFeatures } from "./check-features.js";
 import { memberNames, type ClusterSettings, type WrittenGroup } from "./cluster-settings.js";
 import { ConfigFile, shownLine, splitLines, type GivenFile } from "./config-file.js";
 import { effectiveValues, type EffectiveValue } from "./effective-values.js";
-import { PluginAgents, SectionReader, writtenSections } from "./feature-settings.js";
+import { PluginQuestions, writtenSections } from "./feature-settings.js";
 import { checkFencing, checkStonith, fenceDevicePath } from "./fencing-config.js";
 import { checkHandovers, checkWarmGroups } from "./handover.js";
 import { parseHaCf } from "./heartbeat-files/parse-ha-cf.js";
@@ -33,6 +33,7 @@ import { factsOf, withNamesOfHere, type MachineFacts } from "./machine-facts.js"
 import { hasErrors, Problems, WHOLE_FILE, type Parsed, type Position, type Problem } from "./problem.js";
 import { lookupOn } from "./resolve-resource.js";
 import {
+  checkAuthenticator,
   checkCrc,
   checkReaders,
   checkSealing,
@@ -58,6 +59,7 @@ import {
   type TimeDefaults,
 } from "./timings.js";
 import { checkWatchdog } from "./watchdog-config.js";
+import { offered } from "../../kit/plugins.js";
 
 export interface LoadOptions {
   /** For example `/etc/ha.d`. */
@@ -142,7 +144,9 @@ export async function withPluginAgents(
   read: LoadedConfig,
 ): Promise<LoadedConfig> {
   if (options.pluginAgents || read.resources.every(({ resolvesTo }) => resolvesTo !== null)) return read;
-  const pluginAgents = (await machine.installation.offered(PluginAgents)[0]?.(machine, read.draft)) ?? [];
+  if (read.draft?.plugins.some(({ from }) => from !== undefined) !== true) return read;
+  const [questions] = offered(machine.installation, PluginQuestions).values();
+  const pluginAgents = (await questions?.agents(machine, read.draft)) ?? [];
   return pluginAgents.length === 0 ? read : readConfig(machine, { ...options, pluginAgents });
 }
 
@@ -160,13 +164,13 @@ export async function readSystoleYaml(
   const { parseSystoleYaml } = await import("./systole-yaml/parse-systole-yaml.js");
   const { installation } = machine;
   const parsed = parseSystoleYaml(installation, file.text, path);
-  const [{ unknownKeys = [] }, [read]] = [parsed.value, installation.offered(SectionReader)];
-  if (unknownKeys.length === 0 || read === undefined) return parsed;
+  const [{ unknownKeys = [] }, [questions]] = [parsed.value, offered(installation, PluginQuestions).values()];
+  if (unknownKeys.length === 0 || questions === undefined) return parsed;
   return parseSystoleYaml(
     installation,
     file.text,
     path,
-    await read(machine, file.text, resolve(haDirectory), unknownKeys),
+    await questions.sections(machine, file.text, resolve(haDirectory), unknownKeys),
   );
 }
 
@@ -334,6 +338,7 @@ function checked(machine: Machine, reading: Reading, written: Written): LoadedCo
     );
     if (options.isElsewhere !== true)
       checkSealing(machine.files, sealing, keyless, cluster, systoleYaml.place, found);
+    checkAuthenticator(systoleYaml, sealing, found);
     checkReaders(systoleYaml, facts, found);
     checkArbiter(systoleYaml, cluster, timings, found);
     checkFeatures(systoleYaml, groups, { haDirectory, sealing, facts, machine }, found);
@@ -345,7 +350,8 @@ function checked(machine: Machine, reading: Reading, written: Written): LoadedCo
   const parts = { self: self.name, cluster, authKeys, sealing, groups, lookup, addresses };
   const file = { resolutions: meanings, yaml: settings, directory: haDirectory };
   const model = (): ClusterModel | undefined =>
-    timings && buildModel(machine.installation, { ...parts, ...file, timings }, systoleYaml.sections);
+    timings &&
+    buildModel({ ...parts, ...file, timings, installation: machine.installation }, systoleYaml.sections);
   return { ...loadedFrom(reading, written, model), resources: table, security };
 }
 

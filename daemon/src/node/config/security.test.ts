@@ -1,7 +1,8 @@
 // Tests the settings that protect the cluster's messages: crc, sealed frames, and the group that may read the status.
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { KeyDirectory, SecretKey } from "@systole/auth-sealed";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
+import { KeyDirectory } from "@systole/sdk/internal/key-directory";
 import { describe, expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { makeHaDirectory, SEED_HA_CF, seedMachine, type HaDirectory } from "../../testkit/seed-files.js";

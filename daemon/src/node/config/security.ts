@@ -136,6 +136,16 @@ export function checkCrc(keys: AuthKeys, isAllowed: boolean, problems: Problems)
   problems.error(WHOLE_FILE, "authkeys.crc-refused", message);
 }
 
+export function checkAuthenticator(
+  { settings, place }: SystoleSettings,
+  { mode }: SealingChoice,
+  problems: Problems,
+): void {
+  if (settings.authenticator === undefined || mode !== "enforce") return;
+  const message = `the authenticator ${settings.authenticator} is not used, because all packets are encrypted with the keys of the nodes; delete this line`;
+  problems.warning(place("authenticator"), "yaml.authenticator-unused", message);
+}
+
 /** Checks that the groups for readers and operators exist on this machine. */
 export function checkReaders(
   { settings: { security }, place }: SystoleSettings,

@@ -216,7 +216,12 @@ export function keysOf(
   problems: Problems,
 ): AuthKeys {
   const { authentication } = settings;
-  if (authentication === undefined) return missing(settings.security?.mode === "enforce", place, problems);
+  if (authentication === undefined)
+    return missing(
+      settings.security?.mode === "enforce" || settings.authenticator !== undefined,
+      place,
+      problems,
+    );
   const read: AuthKey[] = [];
   for (const { id, method, key, path } of entries(authentication)) {
     const at = place("authentication", ...path);
@@ -229,10 +234,10 @@ export function keysOf(
   return { sign: read.some(({ index }) => index === sign) ? sign : undefined, keys: read };
 }
 
-function missing(isSealed: boolean, place: SystoleSettings["place"], problems: Problems): AuthKeys {
+function missing(hasOtherKeys: boolean, place: SystoleSettings["place"], problems: Problems): AuthKeys {
   const message =
     "the cluster has no key for its messages; write `authentication: { method: sha1, key: { file: cluster.key } }`, or `security: { mode: enforce }` with the keys of the nodes";
-  if (!isSealed) problems.error(place("authentication"), "yaml.missing-key", message);
+  if (!hasOtherKeys) problems.error(place("authentication"), "yaml.missing-key", message);
   return NO_KEYS;
 }
 

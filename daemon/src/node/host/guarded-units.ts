@@ -5,7 +5,7 @@ import type { Cluster, ClusterModel } from "@systole/core";
 import { type Files, replaceAtOnce } from "@systole/core/files";
 import { type AddressGuard, Network, Pulse } from "@systole/core/ports";
 import { orUndefined } from "../../kit/or-undefined.js";
-import { guardTime } from "../config/address-safety.js";
+import { guardTime } from "@systole/sdk/internal/address-times";
 
 const FILE = "guarded-units";
 

@@ -7,7 +7,7 @@ import { replaceAtOnce, type Files, type BlockingFile } from "@systole/core/file
 import { writtenName } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { orUndefined } from "../../kit/or-undefined.js";
-import { guardTime } from "../config/address-safety.js";
+import { guardTime } from "@systole/sdk/internal/address-times";
 import { FORMER_SCRIPT } from "../config/known-services.js";
 import { linkDirectory } from "../reconfigure/secret-files.js";
 

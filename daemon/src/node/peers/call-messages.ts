@@ -9,6 +9,7 @@ import { textField, textMessage, type Message, parsedJson } from "@systole/core/
 import * as v from "valibot";
 import type { Machine } from "../../kit/machine.js";
 import { CALL_MESSAGE, MAX_BODY_BYTES } from "./service.js";
+import { failure } from "../control/call-answers.js";
 
 export const PIECE_BYTES = 8190;
 /** A piece that fits into one Ethernet frame. It is sent without a pause. */
@@ -85,3 +86,8 @@ export async function unpack<Value>(
     return undefined;
   }
 }
+
+export const TOO_LARGE = failure(
+  "too-large",
+  `a call carries at most ${MAX_BODY_BYTES / 1024 / 1024} MiB each way`,
+);

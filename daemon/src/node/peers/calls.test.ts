@@ -7,8 +7,12 @@ import { contextWith } from "../../testkit/real-machine.js";
 import { sampleStatus } from "../../testkit/sample-status.js";
 import type { ClusterStatus } from "../status/status-document.js";
 import { Calls } from "./calls.js";
-import { DaemonServices } from "./daemon-services.js";
+import { DaemonServices } from "../daemon-services.js";
 import { MAX_BODY_BYTES, type Service } from "./service.js";
+import { lazyService } from "./lazy-providers.js";
+import { Providers } from "../plugins/daemon-providers.js";
+import { register } from "../../kit/plugins.js";
+import { peers } from "../../features/peers/index.js";
 
 const opened: Calls[] = [];
 afterEach(() => {
@@ -33,7 +37,12 @@ function pair({ copies = (_number: number): number => 1, crcOn = "" } = {}) {
     };
     const handle = { status: () => statusWith({}), access: { send } };
     const context = contextWith({ handle, model: () => ({ self }), isSealed: () => false });
-    const calls = new Calls(context, () => self === crcOn, { echo: () => Promise.resolve(echo) });
+    const service = lazyService(async () => echo).create(context);
+    const calls = new Calls(
+      context,
+      () => self === crcOn,
+      (name) => (name === "echo" ? service : undefined),
+    );
     opened.push(calls);
     return { calls, handle };
   };
@@ -120,8 +129,14 @@ it("lets readers make only the calls that the service permits", async () => {
 
 it("cancels the first call of a daemon if it comes after the stop", async () => {
   const handle = { status: sampleStatus, access: { watch: () => () => undefined } };
-  const daemon = contextWith({ handle, model: () => ({ self: "master" }) });
-  const services = new DaemonServices(daemon, [], () => Promise.resolve(() => false));
+  const daemon = contextWith({
+    handle,
+    model: () => ({ self: "master" }),
+    directories: { state: "/nonexistent" },
+  });
+  const services = new DaemonServices(daemon, [new Providers(register(peers))], () =>
+    Promise.resolve(() => false),
+  );
   await services.close();
   const question = { command: "call", service: "status", nodes: ["master"] } as const;
   expect(await services.request(question, false)).toMatchObject([{ ok: false, code: "lost" }]);

@@ -1,31 +1,15 @@
 // Routes calls of services: runs those for this node, sends the others to their nodes, and refuses at once those that cannot succeed.
 import { errorText } from "@systole/core/errors";
 import type { Message, NodeView } from "@systole/core/ports";
-import * as v from "valibot";
 import { type Cancel, after } from "../../kit/time.js";
 import { failure, type CallFailure, type NodeAnswer, type Outcome } from "../control/call-answers.js";
 import type { CallQuestion } from "../control/protocol.js";
 import { isRequest, readCallMessage, writeCallMessage, type CallMessage } from "./call-messages.js";
 import { IncomingCalls } from "./incoming-calls.js";
 import { OutgoingCalls, REFUSALS } from "./outgoing-calls.js";
-import { operateService } from "./routed-operations.js";
-import {
-  DEFAULT_CALL_MS,
-  MAX_BODY_BYTES,
-  type CallOptions,
-  type DaemonContext,
-  type Service,
-  type Services,
-} from "./service.js";
-
-/** Those that every node needs. */
-const SERVICES: Services = {
-  status: async () => (await import("./cluster-status.js")).statusService,
-  standpoint: async () => (await import("./standpoints.js")).standpointService,
-  forecast: async () => (await import("./forecast-service.js")).forecastService,
-  journal: async () => (await import("./journal-service.js")).journalService,
-  operate: () => Promise.resolve(operateService),
-};
+import { DEFAULT_CALL_MS, MAX_BODY_BYTES, type CallOptions, type DaemonContext } from "./service.js";
+import type { PeerService } from "@systole/sdk/daemon";
+import { BadInput } from "./lazy-providers.js";
 
 /** Limit of the concurrent requests of readers, which leaves room for those of root. */
 const MAX_READER_REQUESTS = 16;
@@ -42,7 +26,7 @@ export class Calls {
   constructor(
     private readonly context: DaemonContext,
     private readonly acceptsCrc: () => boolean,
-    private readonly services: Services,
+    private readonly serviceNamed: (name: string) => PeerService | undefined,
   ) {
     this.incoming = new IncomingCalls(context.machine, this.send, (...call) => this.run(...call));
     this.outgoing = new OutgoingCalls(context.machine, this.send);
@@ -160,36 +144,35 @@ export class Calls {
 
   private async refusalOfReader({ service, input }: CallQuestion): Promise<CallFailure | undefined> {
     if (this.readerRequests > MAX_READER_REQUESTS) return REFUSALS.busy;
-    const found = await this.find(service, input);
-    if ("ok" in found) return found;
-    if (found.service.forReaders(found.input)) return undefined;
-    return failure(
-      "not-permitted",
-      "this user may only read the state; run the command as the daemon's user, usually root",
-    );
+    return this.with(service, async (found) => {
+      const { forReaders } = found;
+      if (typeof forReaders === "function" ? await forReaders.call(found, input) : forReaders)
+        return undefined;
+      return failure(
+        "not-permitted",
+        "this user may only read the state; run the command as the daemon's user, usually root",
+      );
+    });
   }
 
-  private async find(
+  private run(name: string, input: unknown, from: string, signal: AbortSignal): Promise<Outcome> {
+    return this.with(name, async (service): Promise<Outcome> => {
+      return { ok: true, value: (await service.answer(input, signal, from)) ?? null };
+    });
+  }
+
+  private async with<Result>(
     name: string,
-    input: unknown,
-  ): Promise<{ service: Service; input: unknown } | CallFailure> {
-    const all = { ...SERVICES, ...this.services };
-    const service = Object.hasOwn(all, name) ? await all[name]?.(this.context) : undefined;
-    if (service === undefined) return failure("unsupported", `its version of Systole has no service ${name}`);
-    const parsed = v.safeParse(service.input, input, { abortEarly: true });
-    if (parsed.success) return { service, input: parsed.output };
-    const where = v.getDotPath(parsed.issues[0]) ?? "input";
-    return failure("bad-input", `its service ${name} does not accept the value of \`${where}\``);
-  }
-
-  private async run(name: string, input: unknown, from: string, signal: AbortSignal): Promise<Outcome> {
+    use: (service: PeerService) => Promise<Result>,
+  ): Promise<Result | CallFailure> {
     try {
-      const found = await this.find(name, input);
-      if ("ok" in found) return found;
-      const value = await found.service.answer(found.input, { ...this.context, from, signal });
-      return { ok: true, value: value ?? null };
+      const service = this.serviceNamed(name);
+      if (service === undefined)
+        return failure("unsupported", `its version of Systole has no service ${name}`);
+      return await use(service);
     } catch (error) {
-      return failed(error);
+      if (!(error instanceof BadInput)) return failed(error);
+      return failure("bad-input", `its service ${name} does not accept the value of \`${error.message}\``);
     }
   }
 }

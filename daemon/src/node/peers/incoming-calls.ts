@@ -6,15 +6,15 @@ import { type Cancel, after, background } from "../../kit/time.js";
 import { failure, type Outcome } from "../control/call-answers.js";
 import {
   CALL_SILENCE_MS,
+  type CallReply,
+  type CallRequest,
   pack,
   PIECE_BYTES,
   pieceOf,
   SMALL_PIECE_BYTES,
+  TOO_LARGE,
   unpack,
-  type CallReply,
-  type CallRequest,
 } from "./call-messages.js";
-import { TOO_LARGE } from "./service.js";
 
 export const MAX_INCOMING_CALLS = 128;
 /** Inputs and answers that all calls together may hold before further calls are refused. */

@@ -6,15 +6,15 @@ import { type Cancel, after } from "../../kit/time.js";
 import { CALL_FAILURES, failure, type CallFailure, type Outcome } from "../control/call-answers.js";
 import {
   CALL_SILENCE_MS,
+  type CallReply,
+  type CallRequest,
   pack,
   PIECE_BYTES,
   pieceOf,
   SMALL_PIECE_BYTES,
+  TOO_LARGE,
   unpack,
-  type CallReply,
-  type CallRequest,
 } from "./call-messages.js";
-import { TOO_LARGE } from "./service.js";
 
 /** Pause between two large pieces, across all calls of this node. It limits the rate to 1 MB a second. */
 const PIECE_PAUSE_MS = 8;

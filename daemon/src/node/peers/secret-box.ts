@@ -1,7 +1,7 @@
 // Sends a secret to a daemon in a call that the network may read: X25519 with keys that are never stored, HKDF-SHA256 and AES-256-GCM. The
 // signatures of the frames prove whose public keys these are.
 import { createCipheriv, createDecipheriv, hkdfSync } from "node:crypto";
-import { PublicKey, SecretKey } from "@systole/auth-sealed/keys";
+import { PublicKey, SecretKey } from "@systole/sdk/internal/node-keys";
 import * as v from "valibot";
 
 const Bytes = v.pipe(v.string(), v.base64());

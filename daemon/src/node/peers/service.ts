@@ -5,7 +5,7 @@ import type { Logger } from "@systole/core/ports";
 import type * as v from "valibot";
 import type { Machine } from "../../kit/machine.js";
 import { ownToken } from "../../kit/token.js";
-import { type NodeAnswer, failure } from "../control/call-answers.js";
+import type { NodeAnswer } from "../control/call-answers.js";
 import type { Answer, ClusterHandle, DaemonRequests } from "../control/cluster-handle.js";
 import type { Operation } from "../control/protocol.js";
 import type { RecentEntries } from "../journal/journal.js";
@@ -62,30 +62,12 @@ export interface Service<Input = unknown> {
   answer(input: Input, context: ServiceContext): unknown;
 }
 
-/** A background task of the daemon. */
-export interface DaemonTask {
-  /** `model()` has changed. */
-  reconfigured?(): void | Promise<void>;
-  /** Must be quick. It is not called when the process is killed, or replaced by a new daemon. */
-  stop(): void | Promise<void>;
+export interface OperationWrapper {
+  /** Performs an operator's request by calling `proceed`, or refuses it. */
+  wrap(operation: Operation, context: DaemonContext, proceed: () => Promise<Answer>): Promise<Answer>;
 }
 
-/** Called at the daemon's start, before peers are heard, and after each reconfiguration, until it returns a task. Every daemon loads it, so it imports the task lazily. */
-export type DaemonHook = (context: DaemonContext, isAtStart: boolean) => Promise<DaemonTask> | undefined;
-
-/** Performs an operator's request by calling `proceed`, or refuses it. */
-export type OperationWrapper = (
-  operation: Operation,
-  context: DaemonContext,
-  proceed: () => Promise<Answer>,
-) => Promise<Answer>;
-
-export const TOO_LARGE = failure(
-  "too-large",
-  `a call carries at most ${MAX_BODY_BYTES / 1024 / 1024} MiB each way`,
-);
+export const OperationWrapper = ownToken<OperationWrapper>("operation-wrapper");
 
 /** The type of all messages of calls. With `NS_` they have no sequence number, so membership neither keeps nor repeats them. */
 export const CALL_MESSAGE = "NS_systole_call";
-
-export type Services = Readonly<Record<string, (context: DaemonContext) => Promise<Service>>>;

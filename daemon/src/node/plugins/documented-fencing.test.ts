@@ -1,5 +1,4 @@
 // Checks that the plugins accept every example of a fence device in the documentation. The programs that the examples name must be installed.
-import "../../features.js";
 import { existsSync, readFileSync } from "node:fs";
 import {
   Clock,

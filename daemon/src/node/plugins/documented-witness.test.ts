@@ -1,7 +1,7 @@
 // Checks the configuration and the command line in docs/witness.md and in its example.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { runCommandLine } from "../../cli.js";
+import { runCommandLine } from "../../testkit/command-line.js";
 import { composedQuorums } from "../../testkit/documented-plugins.js";
 import { machine } from "../../testkit/real-machine.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";

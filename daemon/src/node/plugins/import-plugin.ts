@@ -1,6 +1,7 @@
 // Runs the module of a plugin in this process.
+import { setSourceMapsSupport } from "node:module";
 import { pathToFileURL } from "node:url";
-import type { Clock } from "@systole/core/ports";
+import { advised, type Clock, faultText } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { waitFor } from "../../kit/time.js";
 import { offerSdk } from "./own-sdk.js";
@@ -15,10 +16,13 @@ export function importPlugin(
   timeoutMs = IMPORT_TIMEOUT_MS,
 ): Promise<unknown> {
   offerSdk(machine.files, directory);
+  // Stacks then name the lines of the plugin's source.
+  setSourceMapsSupport(true, { nodeModules: true });
   return importDefault(machine.clock, () => importFile(entry), timeoutMs).catch((cause: unknown) => {
-    if (!(cause instanceof SyntaxError)) throw cause;
-    // Node.js tells the place of a syntax error only when the error ends a process.
-    throw new SyntaxError(`${cause.message}; \`node --check FILE\` shows the line`, { cause });
+    const text = faultText(cause);
+    // Node.js tells the place of an error in the syntax of a file only when the error ends a process.
+    const hasNoPlace = cause instanceof SyntaxError && text === cause.message;
+    throw new Error(hasNoPlace ? `${text}; ${advised`node ${entry}`} shows the line` : text, { cause });
   });
 }
 

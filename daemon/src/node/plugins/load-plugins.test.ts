@@ -85,7 +85,7 @@ describe("loading a plugin", () => {
     const from = { specifier: "fence-agents", directory: join(root, "etc/ha.d") };
     expect(await loadPlugin(machine, { use: "fence-agents", from })).toMatchObject({
       packageName: "@systole/fence-agents",
-      plugin: { name: "fence-agents" },
+      version: expect.any(String),
     });
     const core = await loadPlugin(machine, { use: "core", from: { ...from, specifier: "core" } });
     expect(core).toMatchObject({ problem: expect.stringContaining("core cannot be loaded") as string });

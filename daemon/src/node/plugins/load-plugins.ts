@@ -6,56 +6,20 @@ import type { Plugin } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import type { PluginSupervisor } from "./hosting/plugin-supervisor.js";
 import { IMPORT_TIMEOUT_MS, importDefault, importPlugin } from "./import-plugin.js";
-import { entryOf, locatePlugin, programDirectory, readManifest, SDK_PACKAGE } from "./locate-plugin.js";
+import {
+  entryOf,
+  locatePlugin,
+  NO_VERSION,
+  programDirectory,
+  readManifest,
+  SDK_PACKAGE,
+} from "./locate-plugin.js";
 import { inOwnContext } from "./plugin-context.js";
+import { CONFIGURED_BY_SYSTOLE } from "../config/plugin-entry.js";
 
-/** The plugins that are part of Systole. Each is imported only if a configuration needs it. */
-const BUILT_IN_PLUGINS: Readonly<Record<string, () => Promise<unknown>>> = {
-  "agent-function": () => import("@systole/agent-function"),
-  "agent-ipaddr": () => import("@systole/agent-ipaddr"),
-  "agent-lsb": () => import("@systole/agent-lsb"),
-  "agent-haproxy": () => import("@systole/agent-haproxy"),
-  "agent-nginx": () => import("@systole/agent-nginx"),
-  "agent-ocf": () => import("@systole/agent-ocf"),
-  "agent-postgresql": () => import("@systole/agent-postgresql"),
-  "agent-command": () => import("@systole/agent-command"),
-  "agent-systemd": () => import("@systole/agent-systemd"),
-  "api-heartbeat": () => import("@systole/api-heartbeat"),
-  "api-pacemaker": () => import("@systole/api-pacemaker"),
-  "auth-classic": () => import("@systole/auth-classic"),
-  "auth-sealed": () => import("@systole/auth-sealed"),
-  "cloud-aws": () => import("@systole/cloud-aws"),
-  "cloud-hetzner": () => import("@systole/cloud-hetzner"),
-  "fence-agents": () => import("@systole/fence-agents"),
-  "fence-function": () => import("@systole/fence-function"),
-  "fence-meatware": () => import("@systole/fence-meatware"),
-  "fence-sbd": () => import("@systole/fence-sbd"),
-  "fence-stonith": () => import("@systole/fence-stonith"),
-  "fence-suicide": () => import("@systole/fence-suicide"),
-  "membership-swim": () => import("@systole/membership-swim"),
-  "net-linux": () => import("@systole/net-linux"),
-  "notifier-function": () => import("@systole/notifier-function"),
-  "quorum-etcd": () => import("@systole/quorum-etcd"),
-  "quorum-majority": () => import("@systole/quorum-majority"),
-  "quorum-ping": () => import("@systole/quorum-ping"),
-  "quorum-witness": () => import("@systole/quorum-witness"),
-  "transport-http": () => import("@systole/transport-http"),
-  "transport-mqtt": () => import("@systole/transport-mqtt"),
-  "transport-ping": () => import("@systole/transport-ping"),
-  "transport-serial": () => import("@systole/transport-serial"),
-  "transport-udp": () => import("@systole/transport-udp"),
-};
-
-interface BuiltInPlugin {
-  readonly packageName: string;
-  readonly load: () => Promise<unknown>;
-}
-
-/** Returns the built-in plugin `name`, such as `fence-agents`. Undefined: there is no such plugin. */
-export function builtInPlugin(name: string): BuiltInPlugin | undefined {
-  const load = Object.hasOwn(BUILT_IN_PLUGINS, name) ? BUILT_IN_PLUGINS[name] : undefined;
-  return load && { packageName: `@systole/${name}`, load };
-}
+/** Whether the program has the plugin `name`, such as `fence-agents`. */
+export const isBuiltIn = ({ installation }: Machine, name: string): boolean =>
+  Object.hasOwn(installation.onDemand, name);
 
 export interface LoadedPlugin {
   /** The name or path of the plugin in the configuration. */
@@ -119,46 +83,55 @@ export async function loadPlugin(
   { use, from, with: config }: PluginUse,
   importTimeoutMs = IMPORT_TIMEOUT_MS,
 ): Promise<LoadedPlugin | Refusal> {
-  const builtIn = from?.digest === undefined ? builtInPlugin(from?.specifier ?? use) : undefined;
-  const isBuiltIn = from === undefined || builtIn !== undefined;
-  const origin = isBuiltIn
-    ? { specifier: builtIn?.packageName ?? `@systole/${use}`, directory: programDirectory() }
-    : from;
-  const refuse = (reason: string): Refusal => ({
-    problem: `The plugin ${use} cannot be loaded: ${reason}.`,
-  });
-  const located = locatePlugin(machine, origin);
+  const refuse = (reason: string): Refusal => ({ problem: `The plugin ${use} cannot be loaded: ${reason}.` });
+  if (from === undefined || (from.digest === undefined && isBuiltIn(machine, from.specifier)))
+    return loadBuiltIn(machine, use, importTimeoutMs).catch((error: unknown) => refuse(errorText(error)));
+  const located = locatePlugin(machine, from);
   if (!located.ok) return refuse(located.reason);
   const { directory } = located;
   const read = readManifest(machine.files, directory);
   if (!read.ok) return refuse(read.reason);
-  const { manifest } = read;
-  const mismatch = isBuiltIn ? undefined : sdkMismatch(manifest.sdkRange);
-  if (mismatch !== undefined) return refuse(`${manifest.name} ${manifest.version} ${mismatch}`);
-  const entry = entryOf(directory, manifest, ".");
+  const { name: packageName, version, sdkRange } = read.manifest;
+  const mismatch = sdkMismatch(sdkRange);
+  if (mismatch !== undefined) return refuse(`${packageName} ${version} ${mismatch}`);
+  const entry = entryOf(directory, read.manifest, ".");
   if (entry === undefined) return refuse(`${directory}/package.json has no entry point "." under exports`);
-  const { name: packageName, version, sdkRange } = manifest;
-  const found = {
-    configuredAs: use,
-    packageName,
-    version,
-    sdkRange: isBuiltIn ? undefined : sdkRange,
-    directory,
-  };
+  const found = { configuredAs: use, packageName, version, sdkRange, directory };
   try {
-    if (from?.digest !== undefined) {
+    if (from.digest !== undefined) {
       const { hostedPlugin } = await import("./hosting/hosted-plugin.js");
       return { ...found, ...(await hostedPlugin(machine, { directory, entry, config })) };
     }
-    const plugin = await (builtIn === undefined
-      ? importPlugin(machine, { directory, entry }, importTimeoutMs)
-      : importDefault(machine.clock, machine.installation.plugins?.[use] ?? builtIn.load, importTimeoutMs));
+    const plugin = await importPlugin(machine, { directory, entry }, importTimeoutMs);
     if (!isPlugin(plugin))
-      return refuse(`the default export of ${manifest.name} was not made by definePlugin of ${SDK_PACKAGE}`);
-    return { ...found, plugin: isBuiltIn ? plugin : inOwnContext(plugin) };
+      return refuse(`the default export of ${packageName} was not made by definePlugin of ${SDK_PACKAGE}`);
+    return { ...found, plugin: inOwnContext(plugin) };
   } catch (error) {
-    return refuse(`the import of ${manifest.name} ${manifest.version} failed: ${errorText(error)}`);
+    return refuse(`the import of ${packageName} ${version} failed: ${errorText(error)}`);
   }
+}
+
+async function loadBuiltIn(machine: Machine, use: string, timeoutMs: number): Promise<LoadedPlugin> {
+  const { onDemand, program = "" } = machine.installation;
+  const load = onDemand[use];
+  if (load === undefined) throw new Error(whyMissing(use));
+  const plugin = (await importDefault(machine.clock, load, timeoutMs)) as Plugin;
+  const found = { configuredAs: use, sdkRange: undefined };
+  const packageName = `@systole/${use}`;
+  const located = locatePlugin(machine, { specifier: packageName, directory: programDirectory() });
+  const read = located.ok ? readManifest(machine.files, located.directory) : undefined;
+  if (located.ok && read?.ok === true)
+    return { ...found, plugin, packageName, version: read.manifest.version, directory: located.directory };
+  // The author of the program has written this plugin.
+  const version = plugin.version ?? NO_VERSION;
+  return { ...found, plugin: inOwnContext(plugin), packageName: use, version, directory: program };
+}
+
+function whyMissing(use: string): string {
+  const port = CONFIGURED_BY_SYSTOLE[use];
+  const needed =
+    port === undefined ? "the configuration needs it" : `the configuration needs its port ${port}`;
+  return `${needed}, and this program does not have it; add @systole/${use} to the plugins of \`runDaemon\``;
 }
 
 /** Why the package cannot be used with the SDK of this host. Undefined: it can. */

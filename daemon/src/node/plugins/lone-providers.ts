@@ -13,7 +13,7 @@ import {
 } from "@systole/core";
 import { Check, Cloud, errorText, Quorum, ResourceAgent } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
-import { builtInPlugin, loadEveryPlugin, loadPlugin, loadPlugins } from "./load-plugins.js";
+import { isBuiltIn, loadEveryPlugin, loadPlugin, loadPlugins } from "./load-plugins.js";
 import { loneServices } from "./lone-services.js";
 
 async function pluginsOf(machine: Machine, model: ClusterModel): Promise<readonly PluginEntry[]> {
@@ -62,8 +62,8 @@ export async function builtInCloud(
   name: string,
   settings: unknown,
 ): Promise<Cloud | undefined> {
-  const loaded = builtInPlugin(`cloud-${name}`) && (await loadPlugin(machine, { use: `cloud-${name}` }));
-  if (loaded === undefined) return undefined;
+  if (!isBuiltIn(machine, `cloud-${name}`)) return undefined;
+  const loaded = await loadPlugin(machine, { use: `cloud-${name}` });
   if ("problem" in loaded) throw new Error(loaded.problem);
   const plugins = [{ plugin: loaded.plugin, with: settings }];
   const required = [{ port: Cloud, names: [name] }];

@@ -3,7 +3,7 @@ import { type ClusterModel, specOf } from "@systole/core";
 import { type ResourceAgent, type ResourceSpec, type ServiceProposal } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { timeLimit } from "../../kit/time.js";
-import { builtInPlugin } from "./load-plugins.js";
+import { isBuiltIn } from "./load-plugins.js";
 import { agentsOf, builtInAgent } from "./lone-providers.js";
 
 /** Time limit of a hook. `release` may start a database that has much to recover. */
@@ -41,7 +41,7 @@ export async function agentCalled(
   const configured = model && (await agentsOf(machine, model, [name])).get(name);
   if (configured !== undefined) return { agent: configured };
   const plugin = `agent-${name}`;
-  const agent = builtInPlugin(plugin) && (await builtInAgent(machine, plugin, name));
+  const agent = isBuiltIn(machine, plugin) ? await builtInAgent(machine, plugin, name) : undefined;
   return agent && { agent, plugin };
 }
 

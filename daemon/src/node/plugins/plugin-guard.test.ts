@@ -4,7 +4,7 @@ import { mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { type PluginHost, Transport } from "@systole/sdk";
+import { type Registry, Transport } from "@systole/sdk";
 import { RecordingLogger } from "@systole/sdk/testkit";
 import { beforeEach, describe, expect, it } from "vitest";
 import { openResources, leftOpen, stayingOpen } from "../../linux/open-resources.js";
@@ -80,7 +80,7 @@ describe("an uncaught error", () => {
     expect(log.of("plugin.failed")[0]?.fields).toMatchObject({
       plugin: "lamp",
       packageName: "@acme/lamp",
-      reason: "bug",
+      reason: `bug (in work, at ${root}/lamp/dist/index.js:3)`,
       failures: 1,
     });
   });
@@ -114,7 +114,9 @@ describe("an uncaught error", () => {
     nowMs += LOGGED.everyMs;
     failure();
     expect(log.of("plugin.failed").at(-1)?.fields).toMatchObject({ failures: 101 });
-    expect(guard.alerts().map(({ text }) => text)).toEqual(["the plugin lamp has failed: bug"]);
+    expect(guard.alerts().map(({ text }) => text)).toEqual([
+      `the plugin lamp has failed: bug (in work, at ${root}/lamp/index.js:3)`,
+    ]);
     nowMs += SHOWN_MS;
     expect(guard.alerts()).toEqual([]);
   });
@@ -133,7 +135,7 @@ describe("an uncaught error", () => {
         receiver.frame();
       },
     });
-    const register = (host: PluginHost) => host.provide(Transport, "lamp", { inject: [], create } as never);
+    const register = (host: Registry) => host.provide(Transport, "lamp", { inject: [], create } as never);
     const provide = (_port: unknown, _name: string, provider: { create: typeof create }) =>
       provider.create(service).attach({ frame: () => later("receiver") });
     inOwnContext({ ...loaded("lamp").plugin, register }).register({ provide } as never, undefined as never);

@@ -1,8 +1,7 @@
 // Keeps the faults of plugins from the daemon: each is logged, and shown in the status for a while. An uncaught error of Systole's own code ends the daemon.
 import { dirname, sep } from "node:path";
 import { fileURLToPath } from "node:url";
-import { errorText } from "@systole/core/errors";
-import { type Logger, withoutSecrets } from "@systole/core/ports";
+import { errorText, faultText, type Logger, withoutSecrets } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { newAlert } from "../problems/problems.js";
 import type { LoadedPlugin } from "./load-plugins.js";
@@ -61,7 +60,7 @@ export class PluginGuard {
   report(name: string, error: unknown): void {
     const atMs = this.nowMs();
     const { count: before = 0, loggedAtMs = 0 } = new Map(this.recent()).get(name) ?? {};
-    const [count, reason] = [before + 1, withoutSecrets(errorText(error)).slice(0, MAX_REASON_CHARACTERS)];
+    const [count, reason] = [before + 1, shortened(error)];
     const isLogged = count <= LOGGED.first || atMs - loggedAtMs >= LOGGED.everyMs;
     this.faults.set(name, { reason, count, atMs, loggedAtMs: isLogged ? atMs : loggedAtMs });
     if (!isLogged) return;
@@ -94,6 +93,12 @@ export class PluginGuard {
     }
     return undefined;
   }
+}
+
+/** Keeps the place of the fault. */
+function shortened(error: unknown): string {
+  const text = errorText(error);
+  return withoutSecrets(text).slice(0, MAX_REASON_CHARACTERS) + faultText(error).slice(text.length);
 }
 
 /** Files of the stack, the innermost first. */

@@ -28,7 +28,7 @@ import type { Machine } from "../../kit/machine.js";
 import { timeLimit } from "../../kit/time.js";
 import { Problems, WHOLE_FILE, type Problem } from "../config/problem.js";
 import type { LoadedConfig } from "../config/read-config.js";
-import { builtInPlugin, loadPlugins } from "./load-plugins.js";
+import { isBuiltIn, loadPlugins } from "./load-plugins.js";
 import { agentsOf } from "./lone-providers.js";
 
 /** What the plugins refuse in their part of the configuration. */
@@ -50,7 +50,7 @@ export async function refusals(
           ? undefined
           : pluginPlace(plugin, path ?? []);
     const entry = wanted?.port === ResourceAgent.port ? `agent-${wanted.name}` : "";
-    const advice = builtInPlugin(entry) === undefined ? "" : ` Add \`- use: ${entry}\` under \`plugins\`.`;
+    const advice = isBuiltIn(machine, entry) ? ` Add \`- use: ${entry}\` under \`plugins\`.` : "";
     if (place === undefined) ofSettings.error(WHOLE_FILE, "plugin.refused", message + advice);
     else ofSystoleYaml.error(place, "plugin.refused", message);
   }

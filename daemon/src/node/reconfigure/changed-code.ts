@@ -4,7 +4,7 @@ import type { PluginUse } from "@systole/core";
 import type { Files } from "@systole/core/files";
 import type { Machine } from "../../kit/machine.js";
 import { orUndefined } from "../../kit/or-undefined.js";
-import { builtInPlugin } from "../plugins/load-plugins.js";
+import { isBuiltIn } from "../plugins/load-plugins.js";
 import { locatePlugin } from "../plugins/locate-plugin.js";
 
 /** Maximum number of files that are checked in one package. */
@@ -17,8 +17,7 @@ export function pluginsWithNewCode(
   sinceMs: number,
 ): readonly string[] {
   return plugins.flatMap(({ from }) => {
-    if (from === undefined || from.digest !== undefined || builtInPlugin(from.specifier) !== undefined)
-      return [];
+    if (from === undefined || from.digest !== undefined || isBuiltIn(machine, from.specifier)) return [];
     const located = locatePlugin(machine, from);
     return located.ok && changedSince(machine.files, located.directory, sinceMs) ? [from.specifier] : [];
   });

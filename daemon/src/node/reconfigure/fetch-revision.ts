@@ -4,12 +4,13 @@ import { errorText } from "@systole/core/errors";
 import * as v from "valibot";
 import { livingPeers } from "../peers/living-peers.js";
 import { SecretInbox, boxFor } from "../peers/secret-box.js";
-import { builtInPlugin } from "../plugins/load-plugins.js";
+import { isBuiltIn } from "../plugins/load-plugins.js";
 import { fetchPlugin, missingAmong, outsideEntriesIn, pruneArchives } from "./plugin-copies.js";
 import { Secrets, ask } from "./questions.js";
 import type { Revision } from "./revision.js";
 import type { Digests } from "./secret-files.js";
 import type { SharedContext } from "./shared-context.js";
+import type { Machine } from "../../kit/machine.js";
 
 /** Packing a large folder takes a while. */
 const COPY_MS = 60_000;
@@ -28,7 +29,7 @@ export async function fetchRevision(
   try {
     await configuration.fetches.run(async () => {
       await fetchSecrets(context, revision, peers);
-      if (mayNameOutsidePlugins(revision.text)) await fetchPlugins(context, revision, peers);
+      if (mayNameOutsidePlugins(context.machine, revision.text)) await fetchPlugins(context, revision, peers);
     });
     return undefined;
   } catch (error) {
@@ -86,12 +87,12 @@ async function fetchPlugins(
   peers: readonly string[],
 ): Promise<void> {
   const { machine, directories, configuration, log } = context;
-  const entries = outsideEntriesIn(text);
+  const entries = outsideEntriesIn(machine, text);
   const missing = missingAmong(machine, entries, directories.ha);
   if (missing.length > 0)
     await pruneArchives(
       machine.files,
-      [...entries, ...outsideEntriesIn(configuration.text ?? "")],
+      [...entries, ...outsideEntriesIn(machine, configuration.text ?? "")],
       directories.ha,
     );
   for (const entry of missing)
@@ -106,8 +107,6 @@ async function fetchPlugins(
 }
 
 /** Tells most texts that name none without parsing them, which takes long for a long one. */
-function mayNameOutsidePlugins(text: string): boolean {
-  return text
-    .matchAll(/\buse["']?:\s*["']?([^\s,}"']*)/g)
-    .some(([, use = ""]) => builtInPlugin(use) === undefined);
+function mayNameOutsidePlugins(machine: Machine, text: string): boolean {
+  return text.matchAll(/\buse["']?:\s*["']?([^\s,}"']*)/g).some(([, use = ""]) => !isBuiltIn(machine, use));
 }

@@ -12,7 +12,7 @@ import {
 } from "@systole/core";
 import type { GroupMember, GroupSpec, PlacementRules } from "@systole/core/ports";
 import type { Installation } from "../../kit/machine.js";
-import { FeatureSettings } from "../config/feature-settings.js";
+import { keysOfPlugins } from "../config/feature-settings.js";
 import type { ClusterStatus } from "../status/status-document.js";
 
 export interface GroupChange {
@@ -89,11 +89,9 @@ export function changedRules(
       ? []
       : ["weights, sites or attributes of nodes changed"]),
     ...(isSameData(before.requests, after.requests) ? [] : ["requests that monitor resources changed"]),
-    ...installation
-      .offered(FeatureSettings)
-      .flatMap(({ key }) =>
-        isSameData(Reflect.get(before, key), Reflect.get(after, key)) ? [] : [`${key} changed`],
-      ),
+    ...keysOfPlugins(installation).flatMap((key) =>
+      isSameData(Reflect.get(before, key), Reflect.get(after, key)) ? [] : [`${key} changed`],
+    ),
   ];
   return said.length === 0 ? undefined : said.join("; ");
 }

@@ -1,5 +1,6 @@
 // Tests how the key directory follows the cluster record, and the record the directory.
-import { KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
+import { KeyDirectory } from "@systole/sdk/internal/key-directory";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import type { ClusterModel } from "@systole/core";
 import { type ClusterRecord, EMPTY_RECORD } from "@systole/core/ports";
 import { beforeEach, expect, it, vi } from "vitest";

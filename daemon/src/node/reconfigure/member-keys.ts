@@ -1,7 +1,8 @@
 // Keeps the key directory and the keys in the cluster record the same. A change of the record goes to the directory once. What changes in the directory
 // after that, by a rotation or an operator, goes to the record. A key that is revoked here is never trusted again.
 import { join } from "node:path";
-import { type KeyDirectory, PublicKey } from "@systole/auth-sealed/keys";
+import type { KeyDirectory } from "@systole/sdk/internal/key-directory";
+import { PublicKey } from "@systole/sdk/internal/node-keys";
 import { type ClusterModel, isSameData } from "@systole/core";
 import type { Files } from "@systole/core/files";
 import { type ClusterRecord, errorText, type Logger, Mutex, parsedJson } from "@systole/core/ports";

@@ -1,5 +1,4 @@
 // The plan is the difference of two configurations.
-import "../../features.js";
 import { expect, it } from "vitest";
 import { everyKey } from "../config/systole-yaml/schema-keys.js";
 import { machine } from "../../testkit/real-machine.js";

@@ -9,7 +9,7 @@ import { runSystole } from "../../kit/run-systole.js";
 import { DIGEST, originOf } from "../config/plugin-entry.js";
 import { boxFor, SecretBox, SecretInbox } from "../peers/secret-box.js";
 import { settingsOf } from "./edit-systole-yaml.js";
-import { builtInPlugin } from "../plugins/load-plugins.js";
+import { isBuiltIn } from "../plugins/load-plugins.js";
 import { isPath, locatePlugin, packedPlace } from "../plugins/locate-plugin.js";
 
 const PIECE_BYTES = 192 * 1024;
@@ -36,11 +36,9 @@ export function entriesIn(text: string): readonly Entry[] {
 }
 
 /** Those that are not part of Systole, without their settings. */
-export function outsideEntriesIn(text: string): readonly Entry[] {
+export function outsideEntriesIn(machine: Machine, text: string): readonly Entry[] {
   return entriesIn(text).flatMap(({ use, digest }) =>
-    digest === undefined && builtInPlugin(use.replace(/^@systole\//, "")) !== undefined
-      ? []
-      : { use, digest },
+    digest === undefined && isBuiltIn(machine, use.replace(/^@systole\//, "")) ? [] : { use, digest },
   );
 }
 

@@ -15,7 +15,6 @@ import { NewcomerFile } from "./newcomer-file.js";
 import { Reloads } from "./reload.js";
 import { Rounds } from "../peers/rounds.js";
 import { background } from "../../kit/time.js";
-import type { DaemonServices } from "../peers/daemon-services.js";
 
 const FILE = `policy: placement
 nodes: { master: {}, cluster1: {} }
@@ -66,7 +65,7 @@ function edited(
     cluster,
     new NewcomerFile(machine.files, "/nonexistent"),
     made.path,
-    () => stub<DaemonServices>({ context }),
+    () => context,
   );
   onTestFinished(() => ended.resolve({ exitCode: 0, reason: "" }));
   writeFileSync(join(made.path, name), text);

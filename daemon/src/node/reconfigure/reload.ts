@@ -9,7 +9,6 @@ import type { GivenFile } from "../config/config-file.js";
 import { Problems, WHOLE_FILE, errorsAmong, sentenceOf } from "../config/problem.js";
 import type { GoodConfig } from "../config/read-config.js";
 import type { ApplyHow, ClusterHandle, DaemonRequests, Restart } from "../control/cluster-handle.js";
-import type { DaemonServices } from "../peers/daemon-services.js";
 import { roundsOf } from "../peers/rounds.js";
 import {
   BY_KEYS,
@@ -27,6 +26,7 @@ import { recordedIn } from "./revision.js";
 import type { RunningConfiguration } from "./running-configuration.js";
 import type { SharedConfiguration } from "./shared-configuration.js";
 import type { StartingConfiguration } from "./starting-configuration.js";
+import type { DaemonContext } from "../peers/service.js";
 
 /** How often a node looks for keys that it must record. */
 const UPKEEP_MS = 1000;
@@ -128,7 +128,7 @@ export class Reloads {
     handle: ClusterHandle,
     newcomer: NewcomerFile,
     stateDirectory: string,
-    services: () => DaemonServices,
+    daemon: () => DaemonContext,
   ): Omit<DaemonRequests, "restart"> {
     const { machine, configuration, log } = this;
     const keys = new MemberKeys(machine, { handle, model: () => configuration.model, stateDirectory, log });
@@ -140,11 +140,8 @@ export class Reloads {
       return (this.shared ??= import("./shared-configuration.js").then(({ SharedConfiguration: Shared }) => {
         const beforeFetching = (): Promise<void> =>
           waitFor(machine.clock, keys.follow(), { limitMs: DISK_MS });
-        void this.upkeep(handle, nodes, keys, services(), ended.signal);
-        return new Shared(
-          { ...services().context, configuration, signal: ended.signal, beforeFetching },
-          this.started,
-        );
+        void this.upkeep(handle, nodes, keys, daemon(), ended.signal);
+        return new Shared({ ...daemon(), configuration, signal: ended.signal, beforeFetching }, this.started);
       }));
     };
     const nodes = new NodeEdits(machine.clock, {
@@ -223,7 +220,7 @@ export class Reloads {
     handle: ClusterHandle,
     nodes: NodeEdits,
     keys: MemberKeys,
-    { context }: DaemonServices,
+    context: DaemonContext,
     signal: AbortSignal,
   ): Promise<void> {
     const follow = (): void => {

@@ -4,7 +4,7 @@ import { isAbsolute } from "node:path";
 import { type ClusterModel, isSameData } from "@systole/core";
 import { normalized } from "../../kit/line-ends.js";
 import type { Installation } from "../../kit/machine.js";
-import { FeatureSettings } from "../config/feature-settings.js";
+import { keysOfPlugins } from "../config/feature-settings.js";
 import { filesNamedIn } from "../config/named-files.js";
 import type { GoodConfig } from "../config/read-config.js";
 import { settingsFor } from "../config/systole-yaml/own-settings.js";
@@ -23,8 +23,16 @@ const OF_KEYS = [["authentication"], ["security", "mode"]];
 export const MAX_PARSED_CHARACTERS = 32_000;
 
 export function liveKeys(installation: Installation): readonly string[] {
-  const ofFeatures = installation.offered(FeatureSettings).map(({ key }) => key);
-  return ["nodes", "arbiter", "groups", "resources", "constraints", "defaults", "policy", ...ofFeatures];
+  return [
+    "nodes",
+    "arbiter",
+    "groups",
+    "resources",
+    "constraints",
+    "defaults",
+    "policy",
+    ...keysOfPlugins(installation),
+  ];
 }
 
 export const isOfKeys = ({ path }: SettingChange): boolean =>

@@ -8,6 +8,7 @@ import { MemoryPulse, RealClock } from "@systole/sdk/testkit";
 import { AddressAgent } from "../address-agent.js";
 import { AddressKeeper } from "../address-keeper.js";
 import { PlannedMoves } from "../planned-move.js";
+import { Probes } from "../probes.js";
 
 const DRAIN_MS = 8000;
 const DEAD_MS = 3000;
@@ -67,7 +68,7 @@ async function beNode(guardMs: number, drainMs = DRAIN_MS): Promise<void> {
   const { handover } = network;
   if (handover === undefined) throw new Error("no handover");
   const moves = new PlannedMoves({ handover, keeper, clock, log, drainMs });
-  const agent = new AddressAgent(network, keeper, log, clock, moves);
+  const agent = new AddressAgent(network, keeper, log, { probes: new Probes({ network, clock }), moves });
   await keeper.start(timeLimit(DEAD_MS));
   const beating = setInterval(() => pulse.beat(), BEAT_MS);
   process.stdout.write("ready\n");

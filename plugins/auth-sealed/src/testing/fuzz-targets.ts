@@ -10,8 +10,8 @@ import {
   writeHead,
   writeNotice,
 } from "../frame-cipher.js";
-import { formatPublicKeys, formatRevoked, formatSecretKeys, parsePublicKeys, parseRevoked, parseSecretKeys } from "../key-directory.js"; // prettier-ignore
-import { SecretKey } from "../node-keys.js";
+import { formatPublicKeys, formatRevoked, formatSecretKeys, parsePublicKeys, parseRevoked, parseSecretKeys } from "@systole/sdk/internal/key-directory"; // prettier-ignore
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { twoNodes, type SealedCluster } from "./sealed-cluster.js";
 
 const SECRET = SecretKey.generate();

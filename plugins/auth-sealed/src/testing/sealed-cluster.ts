@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Opening, SealMode } from "@systole/sdk";
 import { RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
-import { KeyDirectory } from "../key-directory.js";
-import { SecretKey } from "../node-keys.js";
+import { KeyDirectory } from "@systole/sdk/internal/key-directory";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { SealedFrames } from "../sealed-frames.js";
 
 export interface CapturedFrame {

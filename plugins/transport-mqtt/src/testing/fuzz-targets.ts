@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { classifyMessage, PacketGauge } from "../mqtt-connection.js";
 import { MAX_PACKET_BYTES } from "../mqtt-limits.js";
-import { topicsOf } from "../broker-names.js";
+import { topicsOf } from "@systole/sdk/internal/broker-names";
 
 const TOPICS = topicsOf("systole", "linux-ha", "master");
 

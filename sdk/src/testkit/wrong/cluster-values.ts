@@ -73,7 +73,7 @@ export const clusterValues: ContractTrial<ClusterValuesSubject> = {
       name: "cuts a long value",
       source: source((right) => ({
         compareAndSet: (key, version, value, signal) =>
-          right.compareAndSet(key, version, value?.slice(0, 4096), signal),
+          right.compareAndSet(key, version, value?.slice(0, 32_768), signal),
       })),
       caughtBy: ["refuses"],
     },

@@ -32,7 +32,7 @@ export const commands: ContractTrial<CommandSubject> = {
 };
 
 const service = (answer: (inputs: readonly unknown[]) => unknown): SubjectSource<PeerServiceSubject> => ({
-  open: (inputs: unknown[] = []) => ({
+  open: (_provide, inputs: unknown[] = []) => ({
     service: { answer: async (input) => (inputs.push(input), answer(inputs)) },
   }),
 });

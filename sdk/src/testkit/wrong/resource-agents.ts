@@ -174,25 +174,18 @@ class StopNotIdempotent extends RightAgent {
   }
 }
 
-class ThrowsOnAbort extends RightAgent {
-  override async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    signal.throwIfAborted();
-    return super.start(resource, signal);
-  }
-  override async status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    signal.throwIfAborted();
-    return super.status(resource, signal);
-  }
-}
+const NEVER = new AbortController().signal;
 
 class IgnoresAbort extends RightAgent {
-  override start = (resource: ResourceSpec): Promise<OperationResult> =>
-    RightAgent.prototype.start.call(this, resource, new AbortController().signal);
+  override start = (resource: ResourceSpec) => super.start(resource, NEVER);
+  override stop = (resource: ResourceSpec) => super.stop(resource, NEVER);
+  override status = (resource: ResourceSpec) => super.status(resource, NEVER);
+  override warm = (resource: ResourceSpec) => super.warm(resource, NEVER);
 }
 
-class ThrowsWhenBroken extends RightAgent {
+class StartsWhenBroken extends RightAgent {
   override async start(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    if (resource.name === "broken") throw new Error("no such program");
+    if (resource.name === "broken") return { ok: true, state: "running" };
     return super.start(resource, signal);
   }
   override async validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
@@ -248,13 +241,6 @@ class LeavesALock extends RightAgent {
   }
 }
 
-class ThrowsOnAbortedStop extends RightAgent {
-  override async stop(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    signal.throwIfAborted();
-    return super.stop(resource, signal);
-  }
-}
-
 class ServesWhenWarm extends RightAgent {
   override warm = (resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
     this.start(resource, signal);
@@ -264,13 +250,6 @@ class ServesWhenWarm extends RightAgent {
 class KeepsServing extends RightAgent {
   override async warm(_resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     return signal.aborted ? timeout : { ok: true, state: "stopped" };
-  }
-}
-
-class ThrowsOnAbortedWarm extends RightAgent {
-  override async warm(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    signal.throwIfAborted();
-    return super.warm(resource, signal);
   }
 }
 
@@ -300,13 +279,6 @@ class KeepsItsRole extends RightAgent {
 class StopsToDemote extends RightAgent {
   override demote = (resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> =>
     this.stop(resource, signal);
-}
-
-class ThrowsOnAbortedPromote extends RightAgent {
-  override async promote(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
-    signal.throwIfAborted();
-    return super.promote(resource, signal);
-  }
 }
 
 class FractionalScore extends RightAgent {
@@ -422,14 +394,19 @@ export const resourceAgents: ContractTrial<ResourceAgentSubject> = {
       "stop-after-crash",
     ),
     wrong(
-      "throws an error when start or status is aborted",
-      ThrowsOnAbort,
+      "ignores the signal",
+      IgnoresAbort,
       "aborted-start",
+      "aborted-stop",
       "aborted-status",
+      "aborted-warm",
     ),
-    wrong("throws an error when stop is aborted", ThrowsOnAbortedStop, "aborted-stop"),
-    wrong("ignores the signal of start", IgnoresAbort, "aborted-start"),
-    wrong("throws an error for a broken resource", ThrowsWhenBroken, "validate-broken", "start-broken"),
+    wrong(
+      "starts a broken resource, and throws to validate it",
+      StartsWhenBroken,
+      "validate-broken",
+      "start-broken",
+    ),
     wrong(
       "has methods that supports does not mention",
       HidesItsFeatures,
@@ -441,7 +418,6 @@ export const resourceAgents: ContractTrial<ResourceAgentSubject> = {
     wrong("does not report its role", StatusWithoutRole, "promote"),
     wrong("stays promoted after a stop", KeepsItsRole, "stop-promoted"),
     wrong("stops the resource to demote it", StopsToDemote, "demote", "aborted-promote"),
-    wrong("throws an error when promote is aborted", ThrowsOnAbortedPromote, "aborted-promote"),
     wrong("returns a promotion score with a fraction", FractionalScore, "promotion-score"),
     wrong(
       "names its score and asks for notifications only while it runs",
@@ -460,7 +436,6 @@ export const resourceAgents: ContractTrial<ResourceAgentSubject> = {
     wrong("serves after warm", ServesWhenWarm, "warm"),
     wrong("stops when it is to drain", DrainStops, "adopt-and-drain"),
     wrong("serves after it was handed over", KeepsServing, "handover"),
-    wrong("throws an error when warm is aborted", ThrowsOnAbortedWarm, "aborted-warm"),
     wrong("fails to announce", CannotAnnounce, "announce"),
     wrong("reports problems for every resource", ValidateAlwaysFails, "validate"),
     wrong("always reports the status stopped", StatusAlwaysStopped, "start", "start-again"),

@@ -16,7 +16,7 @@ import {
 import * as v from "valibot";
 import { networkOf, UdpMedium, UdpPort } from "./network.js";
 import type { SimulatedProcess } from "./process.js";
-import { BUILT_IN_PLUGINS, type Medium, PURE_PLUGINS, UdpConfig } from "./product.js";
+import { type OnDemand, STANDARD_PLUGINS, type Medium, PURE_PLUGINS, UdpConfig } from "./product.js";
 import { scriptPlugin } from "./scripts.js";
 import { configurationProblem, filesBelow, listensIn, textBelow } from "./service.js";
 
@@ -87,14 +87,17 @@ const SIMULATED: Readonly<Record<string, (name: string, process: SimulatedProces
 };
 
 /** Any other plugin would reach the real machine, so it cannot be loaded. */
-export function pluginsOf(process: SimulatedProcess): Record<string, () => Promise<unknown>> {
-  const load = (name: string) => async (): Promise<unknown> => {
+export function pluginsOf(process: SimulatedProcess): OnDemand {
+  const load = (name: string) => async (): Promise<{ default: Plugin }> => {
     const make = SIMULATED[name];
     if (make === undefined) throw new Error("the simulator does not have it; test this in a lab");
     return { default: make(name, process) };
   };
   return Object.fromEntries(
-    BUILT_IN_PLUGINS.filter((name) => !PURE_PLUGINS.includes(name)).map((name) => [name, load(name)]),
+    Object.entries(STANDARD_PLUGINS.onDemand).map(([name, real]) => [
+      name,
+      PURE_PLUGINS.includes(name) ? real : load(name),
+    ]),
   );
 }
 

@@ -7,7 +7,7 @@ import { Random } from "@systole/sim";
 import { filesOf } from "./files.js";
 import { pluginsOf } from "./plugins.js";
 import type { SimulatedProcess } from "./process.js";
-import { type Child, type Machine, offersWith, type StartOptions } from "./product.js";
+import { type Child, type Machine, STANDARD_PLUGINS, type StartOptions } from "./product.js";
 import { socketsOf } from "./sockets.js";
 import { systemError } from "./world.js";
 
@@ -54,8 +54,8 @@ export function portsOf(process: SimulatedProcess): Machine {
       runtime: { path: RUNTIME, version: "24.0.0" },
       version: () => host.version,
       identityOf: () => host.version,
-      offered: offersWith(),
-      plugins: pluginsOf(process),
+      ...STANDARD_PLUGINS,
+      onDemand: pluginsOf(process),
     },
   };
 }

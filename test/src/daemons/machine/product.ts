@@ -3,18 +3,17 @@ import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 export { runCommandLine } from "../../../../daemon/dist/cli.js";
-export { offersWith } from "../../../../daemon/dist/extensions/index.js";
+export { STANDARD_PLUGINS } from "@systole/program";
 export type * from "../../../../daemon/dist/kit/machine.js";
 export { after, pause, waitFor } from "../../../../daemon/dist/kit/time.js";
 
 export type { DaemonHost } from "../../../../daemon/dist/node/host/daemon-host.js";
-export { runDaemon } from "../../../../daemon/dist/node/run.js";
+export { runNode } from "../../../../daemon/dist/node/run.js";
 export { type Medium, UdpConfig } from "../../../../plugins/transport-udp/dist/media-config.js";
 export { UnlistedNodes } from "../../../../plugins/transport-udp/dist/udp-sockets.js";
 export { Timeline } from "../../../../sim/dist/timeline.js";
 
 export const CHECKOUT = fileURLToPath(new URL("../../../..", import.meta.url)).slice(0, -1);
-export const BUILT_IN_PLUGINS: readonly string[] = readdirSync(`${CHECKOUT}/plugins`);
 /** These use only ports, so they run as they are. */
 export const PURE_PLUGINS: readonly string[] = [
   "agent-ipaddr",
@@ -24,17 +23,29 @@ export const PURE_PLUGINS: readonly string[] = [
   "quorum-majority",
 ];
 
+const WITH_INTERNALS = [
+  "drill",
+  "explain",
+  "history",
+  "reachability",
+  "report",
+  "simulate",
+  "sync",
+  "web",
+  "wire",
+];
+
 let loading: Promise<unknown> | undefined;
 
 /** Loads all that the daemon may import later. The first import of a file takes real time, in which the virtual clock would run on. */
 export function loadProduct(): Promise<unknown> {
   const modules = (): readonly string[] =>
-    readdirSync(`${CHECKOUT}/daemon/src`, { recursive: true, encoding: "utf8" })
-      .filter(
-        (path) =>
-          /^(?:extensions|features|kit|node)\/[^.]*\.ts$/.test(path) && !path.includes("/arbiter/on-"),
+    ["daemon", ...WITH_INTERNALS.map((name) => `plugins/${name}`)]
+      .flatMap((name) =>
+        readdirSync(`${CHECKOUT}/${name}/src`, { recursive: true, encoding: "utf8" })
+          .filter((path) => /^(?!linux|test)[^.]*\.ts$/.test(path))
+          .map((path) => `${name}/dist/${path.slice(0, -2)}js`),
       )
-      .map((path) => `daemon/dist/${path.slice(0, -2)}js`)
       .concat(
         [
           "alerts/dist/incidents/incident-task",

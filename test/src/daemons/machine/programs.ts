@@ -4,7 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { basename } from "node:path";
 import { loggerOf } from "@systole/core/ports";
 import type { Program, SimulatedProcess } from "./process.js";
-import { type DaemonHost, runCommandLine, runDaemon } from "./product.js";
+import { type DaemonHost, runCommandLine, runNode } from "./product.js";
 
 /** The time that Node.js needs to start and to load the program. */
 const LOAD_MS = [80, 250] as const;
@@ -17,7 +17,7 @@ const systole: Program = async (process, args) => {
     err: { write: launch.err, hasColours: false },
   };
   return runCommandLine(machine, args, terminal, (options) =>
-    runDaemon({ machine, host: daemonHost(process, args) }, options, terminal),
+    runNode({ machine, host: daemonHost(process, args) }, options, terminal),
   );
 };
 

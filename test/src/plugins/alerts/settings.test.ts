@@ -12,6 +12,13 @@ import {
 } from "../../../../daemon/src/testkit/seed-files.js";
 import { temporaryDirectory } from "../../../../daemon/src/testkit/temporary-directory.js";
 import { SENDMAIL } from "../../../../plugins/alerts/src/settings.js";
+import type { AlertReceiver } from "@systole/alerts";
+
+declare module "@systole/core" {
+  interface ClusterModel {
+    readonly alerts?: readonly AlertReceiver[];
+  }
+}
 
 const page = (name: string): string =>
   readFileSync(new URL(`../../../../docs/${name}.md`, import.meta.url), "utf8");

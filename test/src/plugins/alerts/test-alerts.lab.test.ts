@@ -1,10 +1,11 @@
 // `systole alerts test` with real programs, among them the agent of docs/alerts.md.
-import { runCommandLine } from "@systole/daemon";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, it } from "vitest";
 import { recordingTerminal } from "../../../../daemon/src/testkit/recording-terminal.js";
 import { temporaryDirectory } from "../../../../daemon/src/testkit/temporary-directory.js";
+import { runCommandLine } from "../../../../daemon/src/testkit/command-line.js";
+import { machine } from "../../../../daemon/src/testkit/real-machine.js";
 
 const PAGE = readFileSync(new URL("../../../../docs/alerts.md", import.meta.url), "utf8");
 const AGENT = /<!-- agent -->\n```sh\n([^]*?)```/.exec(PAGE)?.[1] ?? "";
@@ -28,7 +29,11 @@ async function test(alerts: string) {
   writeFileSync(join(haDir, "key"), "0123456789abcdef".repeat(4), { mode: 0o600 });
   writeFileSync(join(haDir, "systole.yaml"), alerts + cluster);
   const terminal = recordingTerminal();
-  const code = await runCommandLine(["alerts", "test", "--ha-dir", haDir, "--node", "master"], terminal);
+  const code = await runCommandLine(
+    machine,
+    ["alerts", "test", "--ha-dir", haDir, "--node", "master"],
+    terminal,
+  );
   return { code, ...terminal.written };
 }
 

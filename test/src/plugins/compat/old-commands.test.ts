@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { machine } from "../../../../daemon/src/testkit/real-machine.js";
 import { recordingTerminal } from "../../../../daemon/src/testkit/recording-terminal.js";
 import { clStatus } from "../../../../plugins/api-heartbeat/src/commands/cl-status.js";
-import { runCommandLine } from "../../../../daemon/src/cli.js";
+import { runCommandLine } from "../../../../daemon/src/testkit/command-line.js";
 
 const NO_DAEMON = { socket: join(tmpdir(), "systole-no-such-socket") };
 

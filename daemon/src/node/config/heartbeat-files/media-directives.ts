@@ -1,7 +1,7 @@
 // Reads the directives of ha.cf that name media: `bcast`, `ucast`, `mcast`, `serial` and `mqtt`. Each takes the UDP port that stands above it.
 import { isIPv4, isIPv6 } from "node:net";
 import { posix } from "node:path";
-import { prefixProblem, readBrokerUrl, shortName } from "@systole/transport-mqtt/names";
+import { prefixProblem, readBrokerUrl, shortName } from "@systole/sdk/internal/broker-names";
 import { definedFields } from "../../../kit/defined-fields.js";
 import {
   DEFAULT_UDP_PORT,

@@ -1,6 +1,6 @@
 // Schema of the cluster-wide part of systole.yaml: nodes, times, media, authentication, logging, and what heartbeat needs.
 import { isIP } from "node:net";
-import { prefixProblem, readBrokerUrl } from "@systole/transport-mqtt/names";
+import { prefixProblem, readBrokerUrl } from "@systole/sdk/internal/broker-names";
 import * as v from "valibot";
 import {
   BAUD_RATES,

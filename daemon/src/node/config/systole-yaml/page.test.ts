@@ -1,8 +1,9 @@
 // Tests the example and the commands in docs/systole-yaml.md.
-import { KeyDirectory, SecretKey } from "@systole/auth-sealed/keys";
+import { KeyDirectory } from "@systole/sdk/internal/key-directory";
+import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { runCommandLine } from "../../../cli.js";
+import { runCommandLine } from "../../../testkit/command-line.js";
 import { machine } from "../../../testkit/real-machine.js";
 import { recordingTerminal } from "../../../testkit/recording-terminal.js";
 import { makeWholeDirectory, seedMachine } from "../../../testkit/seed-files.js";

@@ -1,5 +1,4 @@
 // Tests the parser of systole.yaml: values, problems with their positions, and limits.
-import "../../../features.js";
 import { readFileSync } from "node:fs";
 import transportHttp from "@systole/transport-http";
 import { describe, expect, it } from "vitest";

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { Installation } from "../../../kit/machine.js";
 import type { SchemaOf } from "../../../kit/schemas.js";
-import { FeatureSettings } from "../feature-settings.js";
+import { settingsOfPlugins } from "../feature-settings.js";
 import { DIGEST } from "../plugin-entry.js";
 import { Arbiter } from "./arbiter-schema.js";
 import { Authentication, clusterKeys, Heartbeat, Media } from "./cluster-schema.js";
@@ -138,7 +138,7 @@ const OwnKeys = mapping({
   ),
   authenticator: optional(
     text(NAME),
-    "Authenticator of a plugin, used instead of the keys in authkeys or `authentication`, e.g. `hmac`.",
+    "Authenticator of a plugin, used instead of the keys in authkeys or `authentication`, e.g. `hmac`. A cluster with `security: { mode: enforce }`, as `init` makes it, uses none.",
   ),
   membership: optional(
     text(NAME),
@@ -207,12 +207,12 @@ const OwnKeys = mapping({
 /** The values of the file. Times are in milliseconds. */
 export type SystoleYaml = v.InferOutput<typeof OwnKeys>;
 
-/** With the keys of the features. `checked`: those that plugins have checked already. */
+/** With the keys of the program's plugins. `checked`: those that plugins have checked already. */
 export function systoleYamlSchema(
   installation: Installation,
   checked: readonly string[] = [],
 ): SchemaOf<SystoleYaml> {
-  const keys = installation.offered(FeatureSettings).map((one) => [one.key, v.optional(one.schema(parts))]);
+  const keys = [...settingsOfPlugins(installation)].map(([key, one]) => [key, v.optional(one.schema(parts))]);
   const all = [
     ...Object.entries(OwnKeys.entries),
     ...keys,

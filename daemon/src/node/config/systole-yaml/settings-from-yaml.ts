@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { posix } from "node:path";
 import type { ClientProgram } from "@systole/core";
 import type { Failback } from "@systole/core/ports";
-import { readBrokerUrl, shortName } from "@systole/transport-mqtt/names";
+import { readBrokerUrl, shortName } from "@systole/sdk/internal/broker-names";
 import {
   checkClusterName,
   DEFAULT_BAUD,

@@ -16,15 +16,8 @@ import { runSystole } from "../../../kit/run-systole.js";
 import type { Sections } from "../../config/feature-settings.js";
 import { importPlugin, IMPORT_TIMEOUT_MS } from "../import-plugin.js";
 import { loneServices } from "../lone-services.js";
-import {
-  borrowedBy,
-  create,
-  isHosted,
-  isOfSystole,
-  type Provided,
-  providedBy,
-  injectionProblems,
-} from "./providers.js";
+import { borrowedBy, create, isHosted, isOfSystole, injectionProblems } from "./providers.js";
+import { type Provided, register } from "../../../kit/plugins.js";
 import { methodsOf } from "./remote-calls.js";
 
 const KEPT = ".description.json";
@@ -126,7 +119,7 @@ export async function describe(
       }));
       return { ...identity, issues, hosted: [], hasOthers: false };
     }
-    const all = providedBy(plugin, result.value);
+    const all = register(plugin, result.value).all;
     const [failure] = injectionProblems(all);
     if (failure !== undefined) return { failure };
     const hosted = hostedAmong(machine, all);

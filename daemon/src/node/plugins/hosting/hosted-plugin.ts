@@ -7,7 +7,7 @@ import {
   type OperationOptions,
   type OperationResult,
   type Plugin,
-  type PluginHost,
+  type Registry,
   ResourceAgent,
   type ResourceSpec,
   token as portToken,
@@ -36,8 +36,8 @@ export async function hostedPlugin(
     issues === undefined
       ? (inDaemon?.config?.["~standard"].validate(given) ?? { value: undefined })
       : { issues };
-  const register = (host: PluginHost, config: never): void => {
-    const provide: PluginHost["provide"] = (token, name, provider) => {
+  const register = (host: Registry, config: never): void => {
+    const provide: Registry["provide"] = (token, name, provider) => {
       if (!hosted.some((one) => one.token.port === token.port && one.name === name))
         host.provide(token, name, provider);
     };

@@ -20,7 +20,8 @@ import {
 } from "@systole/sdk/daemon";
 // oxlint-disable-next-line no-restricted-imports -- only the tokens are used
 import * as ports from "@systole/core/ports";
-import type { Plugin, PluginHost, Token } from "@systole/core/ports";
+import type { Token } from "@systole/core/ports";
+import type { Provided } from "../../../kit/plugins.js";
 
 const { AgentCatalogue, Check, FenceDevice, Notifier, ResourceAgent } = ports;
 const HOSTED: readonly Token<unknown>[] = [
@@ -45,27 +46,11 @@ const INJECTABLE = new Map<symbol, readonly Token<unknown>[]>([
   [Converter.id, []],
 ]);
 
-export interface Provided {
-  readonly token: Token<unknown>;
-  readonly name: string;
-  readonly inject: readonly Token<unknown>[];
-  readonly create: (...services: readonly unknown[]) => object;
-}
-
 export const isHosted = ({ id }: Token<unknown>): boolean => HOSTED.some((one) => one.id === id);
 
 export const isOfSystole = ({ id, port }: Token<unknown>): boolean =>
   port.startsWith("daemon/") ||
   Object.values(ports).some((one) => typeof one === "object" && "id" in one && one.id === id);
-
-export function providedBy({ register }: Plugin, config: unknown): readonly Provided[] {
-  const provided: Provided[] = [];
-  const host: PluginHost = {
-    provide: (token, name, provider) => void provided.push({ token, name, ...provider } as Provided),
-  };
-  register(host, config as never);
-  return provided;
-}
 
 /** A sentence for each service that a provider injects, and that does not exist where the provider runs. */
 export function injectionProblems(all: readonly Provided[]): readonly string[] {

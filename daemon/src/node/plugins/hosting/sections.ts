@@ -4,7 +4,7 @@ import { Settings } from "@systole/sdk/daemon";
 import * as v from "valibot";
 import type { Sections } from "../../config/feature-settings.js";
 import * as parts from "../../config/systole-yaml/schema-parts.js";
-import type { Provided } from "./providers.js";
+import type { Provided } from "../../../kit/plugins.js";
 
 /** Has all keys of the plugin, so that a misspelt one can be answered with the right one. */
 export function sectionsAmong(

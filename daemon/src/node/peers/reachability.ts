@@ -1,0 +1,21 @@
+// What the host asks of the plugin `reachability`, whose peers probe each VIP as a client would. A program may lack it.
+import type { Machine } from "../../kit/machine.js";
+import { offered } from "../../kit/plugins.js";
+import { ownToken } from "../../kit/token.js";
+import type { DaemonContext } from "./service.js";
+
+export interface Reachability {
+  /** A warning for each group that this new node does not reach. */
+  warningsFor(node: string, context: DaemonContext): Promise<readonly string[]>;
+  /** For a command: a warning if the services of a group listen, but not on its addresses. */
+  whyNotListening(machine: Machine, runDir: string, group: string): Promise<string | undefined>;
+  /** The addresses that this node should not have, because its copy of their service does not answer. */
+  obstacles(
+    context: DaemonContext,
+  ): Promise<readonly { readonly resource: string; readonly reason: string }[]>;
+}
+
+export const Reachability = ownToken<Reachability>("reachability");
+
+export const reachabilityOf = ({ installation }: Machine): Reachability | undefined =>
+  offered(installation, Reachability).get("reachability");

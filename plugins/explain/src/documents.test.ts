@@ -1,0 +1,85 @@
+// Tests that the examples, commands and exit codes in docs/troubleshooting.md and docs/operating.md match the program.
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { runCommandLine, systole } from "../../../daemon/src/testkit/command-line.js";
+import { EXIT_CODES } from "../../../daemon/src/kit/exit-codes.js";
+import { entryOf } from "../../../daemon/src/node/journal/journal-entry.js";
+import { machine } from "../../../daemon/src/testkit/real-machine.js";
+import { recordingTerminal } from "../../../daemon/src/testkit/recording-terminal.js";
+import { SHELLS } from "../../../daemon/src/features/completion/commands.js";
+import { SCRIPTS } from "../../../daemon/src/features/completion/completion.js";
+
+const textOf = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
+const troubleshooting = textOf("docs/troubleshooting.md");
+const operating = textOf("docs/operating.md") + textOf("docs/apply.md");
+
+it("quotes golden files exactly", () => {
+  const quoted = [
+    ...`${troubleshooting}${operating}`.matchAll(/<!-- golden: (\S+) -->\n```text\n([^]*?)```/g),
+  ];
+  expect(quoted.map(([, path]) => path)).toEqual([
+    "daemon/golden/status/outage.txt",
+    "plugins/explain/golden/fenced.txt",
+  ]);
+  for (const [, path = "", text] of quoted) expect(text).toBe(textOf(path));
+});
+
+it("shows a valid journal entry", () => {
+  const [, line = ""] = /```json\n(.*)\n```/.exec(troubleshooting) ?? [];
+  expect(entryOf(line)?.fields["silentMs"]).toBe(1000);
+});
+
+it("lists every exit code", () => {
+  const rows = [...operating.matchAll(/^\| (\d+) \| (\w+) \|/gm)].map(([, code, name]) => [
+    name,
+    Number(code),
+  ]);
+  expect(Object.fromEntries(rows)).toEqual(EXIT_CODES);
+});
+
+/** Options that keep a command away from the journal and the daemon of this machine. */
+const isolatedBy = ([command]: readonly string[]): readonly string[] => {
+  if (command === "completion") return [];
+  return [command === "explain" || command === "events" ? "--state-dir" : "--run-dir", "/nowhere"];
+};
+
+it("shows only valid command lines", async () => {
+  const lines = [troubleshooting, operating]
+    .flatMap((page) =>
+      [...page.matchAll(/```sh\n([^]*?)```/g)].flatMap(([, text = ""]) => text.trim().split("\n")),
+    )
+    .map((line) => line.replace(/\s+#.*$/, ""));
+  expect(lines.length).toBeGreaterThan(10);
+  for (const line of lines) {
+    const command = line.replace(/^source <\((.*)\)$/, "$1").replace(/ \| source$/, "");
+    const words = [...command.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, bare]) => quoted ?? bare ?? "");
+    // `--follow` would never end, and `report` would write a file. With `--help` a command does nothing, but still refuses an invalid option.
+    const isNotRun = words.includes("--follow") || words.includes("report");
+    const args = words.slice(1);
+    const { exitCode } = await systole(...args, ...(isNotRun ? ["--help"] : isolatedBy(args)));
+    expect([line, exitCode === EXIT_CODES.usage]).toEqual([line, false]);
+  }
+});
+
+it("names only existing commands, which have the options that the text promises", async () => {
+  const named = [...operating.matchAll(/`systole ([a-z ]+)/g)].map(([, words = ""]) =>
+    words.trim().split(" "),
+  );
+  expect(named.length).toBeGreaterThan(7);
+  for (const words of named) {
+    const terminal = recordingTerminal();
+    expect(await runCommandLine(machine, [...words, "--help"], terminal)).toBe(0);
+    const [, command = "nothing"] = /^Usage: systole ([a-z ]+)/.exec(terminal.written.out) ?? [];
+    // An argument, e.g. `all`, follows the name of the command.
+    expect(`${words.join(" ")} `).toContain(command);
+    // Commands that only read have no timeout.
+    const reading = ["status", "events", "monitor", "plan", "explain", "doctor", "check", "list"];
+    const onlyReads = words.some((word) => reading.includes(word));
+    const options = onlyReads ? ["--json"] : ["--timeout", "--json"];
+    for (const option of options) expect(terminal.written.out).toContain(option);
+  }
+});
+
+it("explains in each completion script how to install it", () => {
+  for (const shell of SHELLS) expect(SCRIPTS[shell]).toContain(`systole completion ${shell}`);
+});

@@ -1,0 +1,130 @@
+// Keeps the history of this node in the file history.json of the state directory, and answers the call `history` with it.
+// The time of the file's last modification says when the daemon was alive last, so that a cluster at rest writes no data.
+import { join } from "node:path";
+import { errnoOf, errorText, Mutex, parsedJson } from "@systole/core/ports";
+import { since } from "@systole/core/spans";
+import * as v from "valibot";
+import {
+  after,
+  background,
+  type Cancel,
+  every,
+  JOURNAL_LIMITS,
+  type JournalEntry,
+  oncePerDaemon,
+  waitFor,
+} from "@systole/daemon/internal/host";
+import type { DaemonContext, DaemonTask, Service } from "@systole/daemon/internal";
+import { noteJob } from "./job-notes.js";
+import { type Job, NodeHistory } from "./node-history.js";
+
+/** A change is saved within the first time. Without one, the time of the file is renewed after the second. */
+const SAVE = { changedMs: 500, aliveMs: 15_000 } as const;
+
+const Question = v.object({ sinceMs: v.number() });
+type Question = v.InferOutput<typeof Question>;
+
+export const historyService: Service<Question> = {
+  input: Question,
+  forReaders: () => true,
+  answer: async (question, context) => (await taskOf(context)).since(question.sinceMs),
+};
+
+const running = oncePerDaemon((): { task?: Promise<HistoryTask> } => ({}));
+
+/** One for each daemon. */
+export function taskOf(context: DaemonContext): Promise<HistoryTask> {
+  const path = join(context.directories.state, "history.json");
+  return (running(context).task ??= restore(path, context).then(
+    (jobs) => new HistoryTask(jobs, path, context),
+  ));
+}
+
+/** Gives the daemon the tracks of the file, and returns its jobs. Never rejects. A file that cannot be used is moved aside. */
+async function restore(path: string, { machine, log, handle }: DaemonContext): Promise<Job[]> {
+  try {
+    const history = v.parse(NodeHistory, parsedJson(await machine.files.text(path)));
+    handle.spans.restore(
+      history,
+      Math.min(machine.clock.wallMs(), Math.ceil((await machine.files.info(path)).mtimeMs)),
+      history.members,
+    );
+    return history.jobs;
+  } catch (error) {
+    if (errnoOf(error) === "ENOENT") return [];
+    const advice = `the history of the other nodes is used. The damaged file is kept as ${path}.damaged`;
+    log.warn("state.damaged", { path, advice });
+    await machine.files.rename(path, `${path}.damaged`).catch(() => undefined);
+    return [];
+  }
+}
+
+class HistoryTask implements DaemonTask {
+  private readonly endListening: () => void;
+  private readonly writes = new Mutex();
+  private readonly endSaving: Cancel;
+  private cancelSave: Cancel | undefined;
+  private jobChanges = 0;
+  /** What the file has. Undefined: it must be written. */
+  private saved: string | undefined;
+  private hasFailed = false;
+
+  constructor(
+    private readonly jobs: Job[],
+    private readonly path: string,
+    private readonly context: DaemonContext,
+  ) {
+    this.endSaving = every(background(context.machine.clock), SAVE.aliveMs, () => void this.save());
+    for (const entry of context.events.after(0).entries) this.hear(entry);
+    this.endListening = context.events.listen((entry) => this.hear(entry));
+  }
+
+  since(sinceMs: number): NodeHistory {
+    const { watch, groups, ...rest } = this.history();
+    const tracks = groups.map(({ name, track }) => ({ name, track: since(track, sinceMs) }));
+    return { ...rest, watch: since(watch, sinceMs), groups: tracks };
+  }
+
+  async stop(): Promise<void> {
+    this.endListening();
+    this.endSaving();
+    this.cancelSave?.();
+    this.context.handle.spans.end(this.context.machine.clock.wallMs(), this.members());
+    await waitFor(this.context.machine.clock, this.save(), { limitMs: JOURNAL_LIMITS.flushMs });
+  }
+
+  private members(): string[] {
+    return this.context.handle.status().nodes.flatMap(({ name, kind }) => (kind === "normal" ? name : []));
+  }
+
+  private history(): NodeHistory {
+    return { version: 1, members: this.members(), ...this.context.handle.spans.tracks, jobs: this.jobs };
+  }
+
+  private hear(entry: JournalEntry): void {
+    if (noteJob(this.jobs, entry)) this.jobChanges += 1;
+    this.cancelSave ??= after(background(this.context.machine.clock), SAVE.changedMs, () => {
+      this.cancelSave = undefined;
+      void this.save();
+    });
+  }
+
+  /** Never rejects. After a failure the next call tries again. */
+  private save(): Promise<void> {
+    const { path, context } = this;
+    return this.writes.run(async () => {
+      const history = this.history();
+      const state = [context.handle.spans.revision, this.jobChanges, ...history.members].join();
+      try {
+        if (state === this.saved)
+          await this.context.machine.files.change(path, { modifiedMs: this.context.machine.clock.wallMs() });
+        else await this.context.machine.files.replace(path, JSON.stringify(history), { mode: 0o600 });
+        [this.saved, this.hasFailed] = [state, false];
+      } catch (error) {
+        if (!this.hasFailed)
+          context.log.error("daemon.service.failed", { service: "history", reason: errorText(error) });
+        [this.saved, this.hasFailed] = [undefined, true];
+      }
+    });
+  }
+}

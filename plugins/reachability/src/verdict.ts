@@ -1,0 +1,158 @@
+// Decides from the sockets of a group's services, and from what a peer has got, whether a client would get an answer. Pure.
+//
+//   the services listen              the peer gets                     verdict
+//   only on other addresses          anything                          unreachable
+//   anywhere, or it is not known     no answer to ARP                  unreachable
+//   on TCP ports of the address      an answer from one                reached
+//   on TCP ports of the address      silence or refusals               unreachable
+//   on UDP only, or it is not known  a refusal from a closed port      reached
+//   on UDP only, or it is not known  silence, as behind any firewall   unknown
+//
+// A peer outside the network of the address may have no way there, so its failure counts only if it has had an answer before.
+import { isIPv6 } from "node:net";
+import * as v from "valibot";
+import { PROBE_RESULTS } from "@systole/daemon/internal/host";
+import { FIRST_RANDOM_PORT, type Listener } from "./listeners.js";
+
+/** @limit Resources: Addresses of a group, and ports of each, that peers probe. Further ones are not probed. */
+export const MAX_PROBED = 8;
+/** How the obstacle begins that follows from the verdict `unreachable`. */
+export const NOT_REACHED = "it was not reachable there";
+/** `discard`, on which nothing listens. */
+const CLOSED_PORT = 9;
+
+export const Target = v.object({
+  address: v.string(),
+  ports: v.pipe(v.array(v.number()), v.maxLength(MAX_PROBED)),
+});
+export type Target = v.InferOutput<typeof Target>;
+
+/** One result for each port. `isDirect`: the peer is in the network of the address, or has reached it before. */
+export const Probed = v.object({ results: v.array(v.picklist(PROBE_RESULTS)), isDirect: v.boolean() });
+export type Probed = v.InferOutput<typeof Probed>;
+
+export const Verdict = v.object({
+  /** `starting`: its services have no socket yet, unlike on the node before. */
+  state: v.picklist(["reached", "unreachable", "starting", "unknown"]),
+  /** Such as `80/tcp`: where the services listen on the addresses of the group. */
+  ports: v.array(v.string()),
+  reason: v.optional(v.string()),
+  advice: v.optional(v.string()),
+});
+export type Verdict = v.InferOutput<typeof Verdict>;
+
+export interface Observation {
+  readonly node: string;
+  readonly addresses: readonly string[];
+  readonly listeners: readonly Listener[] | undefined;
+  /** The provider of a cloud assigns the addresses. */
+  readonly isInCloud: boolean;
+  /** Services without a socket are not starting any more. */
+  readonly opensAtStart?: boolean;
+  /** By peer: one entry for each address. */
+  readonly probed: ReadonlyMap<string, readonly Probed[]>;
+  /** The ports on which the group has served, and where. */
+  readonly former: { readonly node: string; readonly ports: readonly string[] } | undefined;
+}
+
+function listenersOn(address: string, listeners: readonly Listener[] = []): readonly Listener[] {
+  const covering = [address, "::", ...(isIPv6(address) ? [] : ["0.0.0.0"])];
+  return listeners.filter((one) => covering.includes(one.address));
+}
+
+/** Without those that the kernel has chosen. */
+export function portsOn(addresses: readonly string[], listeners: Observation["listeners"]): string[] {
+  const open = addresses.flatMap((address) => listenersOn(address, listeners));
+  const fixed = open.filter(({ port }) => port < FIRST_RANDOM_PORT);
+  return [...new Set(fixed.map(({ port, protocol }) => `${port}/${protocol}`))].toSorted();
+}
+
+export function targetsOf({ addresses, listeners }: Pick<Observation, "addresses" | "listeners">): Target[] {
+  return addresses.map((address) => {
+    const tcp = listenersOn(address, listeners).flatMap(({ protocol, port }) =>
+      protocol === "tcp" ? port : [],
+    );
+    const ports = [...new Set(tcp)].toSorted((one, other) => one - other).slice(0, MAX_PROBED);
+    return { address, ports: ports.length > 0 ? ports : [CLOSED_PORT] };
+  });
+}
+
+const SAME_FILES = "give the service the same configuration on all nodes (docs/sync.md)";
+const SWITCH_OFF = "if only the nodes are kept out, switch `reachability` off (docs/reachability.md)";
+
+/** Says where the services listen, if that is on none of the addresses. */
+function listensElsewhere({
+  addresses,
+  listeners = [],
+}: Pick<Observation, "addresses" | "listeners">): string | undefined {
+  if (listeners.length === 0 || addresses.some((one) => listenersOn(one, listeners).length > 0))
+    return undefined;
+  const places = listeners.map(
+    ({ address, port }) => `${isIPv6(address) ? `[${address}]` : address}:${port}`,
+  );
+  return `its service listens only on ${[...new Set(places)].slice(0, MAX_PROBED).join(", ")}`;
+}
+
+export function verdictOf(seen: Observation): Verdict {
+  const { node, addresses, listeners, former } = seen;
+  const ports = portsOn(addresses, listeners);
+  const unreachable = (reason: string, advice: string): Verdict => ({
+    state: "unreachable",
+    ports,
+    reason,
+    advice,
+  });
+  const elsewhere = listensElsewhere(seen);
+  if (elsewhere !== undefined)
+    return unreachable(
+      elsewhere,
+      `let it listen on all addresses, or restart it if its files name the address already, and ${SAME_FILES}`,
+    );
+  const before = listeners === undefined ? [] : (former?.ports ?? []);
+  if (before.length > 0 && !before.some((port) => ports.includes(port))) {
+    const verdict = unreachable(
+      `its service does not listen on ${before.join(", ")}, as it did ${former?.node === node ? "before" : `on ${former?.node}`}`,
+      SAME_FILES,
+    );
+    return listeners?.length === 0 && !seen.opensAtStart ? { ...verdict, state: "starting" } : verdict;
+  }
+  const states = targetsOf(seen).map((target, at) => judged(target, at, seen));
+  const failed = states.find((one) => typeof one === "object");
+  if (failed === undefined) return { state: states.includes("reached") ? "reached" : "unknown", ports };
+  const { peer, target, isAbsent } = failed;
+  const inCloud = seen.isInCloud
+    ? `check at the provider that ${target.address} is assigned to ${node}, and that the security groups or firewalls there and on ${node} let it pass (docs/guides/clouds.md); ${SWITCH_OFF}`
+    : undefined;
+  return isAbsent
+    ? unreachable(
+        `${peer} finds no host with the address ${target.address}`,
+        inCloud ??
+          `the network probably lets ${node} use only its own address, as clouds and port security do (docs/guides/clouds.md)`,
+      )
+    : unreachable(
+        `${peer} gets no connection to ${target.address} on port ${target.ports.join(", ")}`,
+        inCloud ??
+          `open the firewall of ${node}, or let the network pass that address (docs/guides/clouds.md); ${SWITCH_OFF}`,
+      );
+}
+
+interface Failure {
+  readonly peer: string;
+  readonly target: Target;
+  readonly isAbsent: boolean;
+}
+
+/** One peer with an answer is enough. */
+function judged(target: Target, at: number, { probed }: Observation): "reached" | "unknown" | Failure {
+  const isClosed = target.ports[0] === CLOSED_PORT;
+  const answers = [...probed].flatMap(([peer, all]) =>
+    all.slice(at, at + 1).map((one) => ({ peer, ...one })),
+  );
+  if (answers.some(({ results }) => results.includes("open") || (isClosed && results.includes("refused"))))
+    return "reached";
+  const failed = answers.find(
+    ({ results, isDirect }) =>
+      isDirect && (results.includes("absent") || (!isClosed && !results.includes("unknown"))),
+  );
+  return failed ? { peer: failed.peer, target, isAbsent: failed.results.includes("absent") } : "unknown";
+}
