@@ -14,7 +14,7 @@ import { inOwnContext } from "./node/plugins/plugin-context.js";
 import { Daemon } from "./node/peers/service.js";
 
 export interface DaemonOptions {
-  /** Each is used as if systole.yaml named it. Those that other keys configure, such as `transport-udp`, are used when these keys need them. */
+  /** Each is used as if systole.yaml named it. Those that Systole configures, such as `transport-udp`, are used when that file needs them. */
   readonly plugins: readonly Plugin[];
 }
 

@@ -5,6 +5,7 @@ import sealed from "@systole/auth-sealed";
 import { runDaemon } from "@systole/daemon";
 import linux from "@systole/net-linux";
 import majority from "@systole/quorum-majority";
+import ping from "@systole/quorum-ping";
 import { definePlugin } from "@systole/sdk";
 import { Command, Configuration } from "@systole/sdk/daemon";
 import udp from "@systole/transport-udp";
@@ -24,5 +25,5 @@ const mine = definePlugin({
 });
 
 await runDaemon({
-  plugins: [linux(), udp(), sealed(), majority(), ipaddr({ drainMs: 10_000 }), nginx(), mine()],
+  plugins: [linux(), udp(), sealed(), majority(), ping(), ipaddr({ drainMs: 10_000 }), nginx(), mine()],
 });

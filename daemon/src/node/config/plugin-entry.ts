@@ -12,7 +12,7 @@ export function originOf(
   return { specifier: use, directory, ...(digest !== undefined && { digest }) };
 }
 
-/** The plugins that need no entry, because other keys of systole.yaml configure them, and the port that each provides. See model-plugins.ts. */
+/** The plugins that Systole configures, by other keys of systole.yaml (model-plugins.ts) or by entries that its commands write, and their ports. */
 export const CONFIGURED_BY_SYSTOLE: Readonly<Record<string, string>> = {
   "agent-command": "resource-agent",
   "agent-haproxy": "resource-agent",
@@ -20,13 +20,19 @@ export const CONFIGURED_BY_SYSTOLE: Readonly<Record<string, string>> = {
   "agent-lsb": "resource-agent",
   "agent-nginx": "resource-agent",
   "agent-ocf": "resource-agent",
+  "agent-postgresql": "resource-agent",
   "agent-systemd": "resource-agent",
   "api-heartbeat": "companion",
   "api-pacemaker": "agent-programs",
   "auth-classic": "authenticator",
   "auth-sealed": "sealer",
+  "cloud-aws": "cloud",
+  "cloud-hetzner": "cloud",
   "fence-stonith": "fence-device",
   "net-linux": "network",
+  "quorum-majority": "quorum",
+  "quorum-ping": "quorum",
+  "quorum-witness": "quorum",
   "transport-http": "transport",
   "transport-mqtt": "transport",
   "transport-ping": "transport",

@@ -87,7 +87,10 @@ export async function loadPlugin(
   if (from === undefined || (from.digest === undefined && isBuiltIn(machine, from.specifier)))
     return loadBuiltIn(machine, use, importTimeoutMs).catch((error: unknown) => refuse(errorText(error)));
   const located = locatePlugin(machine, from);
-  if (!located.ok) return refuse(located.reason);
+  if (!located.ok)
+    return refuse(
+      from.digest === undefined && use in CONFIGURED_BY_SYSTOLE ? whyMissing(use) : located.reason,
+    );
   const { directory } = located;
   const read = readManifest(machine.files, directory);
   if (!read.ok) return refuse(read.reason);
