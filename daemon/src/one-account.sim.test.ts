@@ -4,7 +4,7 @@ import type { SimulatedCluster } from "@systole/sim";
 import { expect, it } from "vitest";
 import { explain } from "../../plugins/explain/src/explanation.js";
 import { MoveCounters } from "../../plugins/web/src/move-counters.js";
-import { SimulatedJournals } from "./testkit/simulated-clusters.js";
+import { SimulatedJournals } from "../../test/src/sim/journaled-clusters.js";
 
 const TWO = "cluster alpha bravo, around nothing, deadtime 1s, keepalive 100ms, auto_failback off";
 const THREE = "cluster alpha bravo charlie, around majority, deadtime 5s, keepalive 500ms, auto_failback off";

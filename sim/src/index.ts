@@ -17,7 +17,7 @@ export { FAIR, frameOf, type Frame, type Origin, type Weather } from "./network.
 export type { SimNode } from "./node.js";
 export type { Observed, Observer } from "./observer.js";
 export { majorityOf, reachedOf, SimulatedWitness, type WitnessTimings } from "./quorums.js";
-export { DISK, type WatchdogBehaviour } from "./watchdog.js";
+export { DISK, type WatchdogBehaviour, WATCHDOG_BEHAVIOURS } from "./watchdog.js";
 export { Random } from "./random.js";
 export { Timeline } from "./timeline.js";
 export { allChecks } from "./checks/all-checks.js";
@@ -26,23 +26,31 @@ export { unrest } from "./checks/liveness.js";
 export { Outages, type GroupTimes, type Span } from "./checks/outages.js";
 export { createHeartbeat } from "./heartbeat-node/heartbeat-node.js";
 export type { HeartbeatInit } from "./heartbeat-node/heartbeat-settings.js";
-export { befall, type Fault, type FaultKind, type Misfortune } from "./lives/fault.js";
-export { lifeOfSeed, type LifeKind } from "./lives/life-of-seed.js";
-export { live, shrink, type Life, type LifeInit, type Shrunk } from "./lives/life.js";
+export {
+  befall,
+  type Fault,
+  type FaultKind,
+  type Misfortune,
+  isRareKind,
+  type RareFault,
+} from "./lives/fault.js";
+export { live, type Life, type LifeInit } from "./lives/life.js";
 export { endFaults, leaveInPeace } from "./lives/peace.js";
 export {
   clusterOf,
-  randomScene,
   rulesOf,
-  smallerScene,
   type GroupPlace,
   type Scene,
   type ScenePlacement,
   type Stage,
   type Surroundings,
+  SPECIALITIES,
+  type Speciality,
+  watchdogMsOf,
+  rulesIn,
+  TIMINGS,
 } from "./lives/scene.js";
-export { randomSchedule } from "./lives/schedule.js";
-export { FAULT_SHAPES, faultLine, parseFault } from "./script/fault-lines.js";
+export { randomSchedule, recordMakers } from "./lives/schedule.js";
+export { faultLine, spanText, BROKEN, UNITS_MS } from "./script/fault-lines.js";
 export { Narrator, type Happening } from "./script/narrator.js";
-export { isSceneLine, parseScene, sceneLines, type SceneAndSeed } from "./script/scene-lines.js";
-export { play, transcriptOf } from "./script/transcript.js";
+export { NEIGHBOURS } from "./lives/forged-frames.js";

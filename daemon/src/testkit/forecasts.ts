@@ -4,7 +4,7 @@ import { NodeClock } from "@systole/core/node";
 import type { RecordChange } from "@systole/core/ports";
 import { clusterOf, type NodeEngine, type Scene } from "@systole/sim";
 import { ForecastWatch } from "../node/status/forecast-watch.js";
-import { AUTHENTICATOR } from "./simulated-clusters.js";
+import { AUTHENTICATOR } from "./wire-keys.js";
 
 interface Wanted extends Pick<Scene, "nodes" | "groups">, Partial<Pick<Scene, "placement" | "around">> {
   readonly changes?: readonly RecordChange[];

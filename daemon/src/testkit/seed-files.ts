@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Logger, loggerOf } from "@systole/core/ports";
-import { loadConfig } from "../node/config/load-config.js";
+import { loadConfig } from "./load-config.js";
 import { factsOf, type MachineFacts } from "../node/config/machine-facts.js";
 import { isGood, type LoadedConfig } from "../node/config/read-config.js";
 import { runningBy } from "../node/reconfigure/configuration-change.js";

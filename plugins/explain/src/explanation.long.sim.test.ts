@@ -2,11 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { JournalEntry } from "../../../daemon/src/node/journal/journal-entry.js";
 import { recordingTerminal } from "../../../daemon/src/testkit/recording-terminal.js";
-import {
-  fiveNodeModel,
-  fiveNodes,
-  SimulatedJournals,
-} from "../../../daemon/src/testkit/simulated-clusters.js";
+import { fiveNodeModel, fiveNodes, SimulatedJournals } from "../../../test/src/sim/journaled-clusters.js";
 import { explanationText } from "./explain.js";
 import { explain, type Question, type ReadJournal } from "./explanation.js";
 

@@ -6,7 +6,7 @@ import { alertsOf } from "../../../daemon/src/node/status/alerts.js";
 import { statusDocument } from "../../../daemon/src/node/status/status-document.js";
 import type { StatusDocument } from "../../../daemon/src/node/status/status-schema.js";
 import { placedStatus, sampleStatus } from "../../../daemon/src/testkit/sample-status.js";
-import { SimulatedJournals } from "../../../daemon/src/testkit/simulated-clusters.js";
+import { SimulatedJournals } from "../../../test/src/sim/journaled-clusters.js";
 import { exposition } from "./exposition.js";
 import { nodeMetrics } from "./metrics.js";
 import { MoveCounters } from "./move-counters.js";

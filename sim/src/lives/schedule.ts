@@ -157,47 +157,8 @@ function surroundingsMakers(random: Random, { around }: Scene, node: () => strin
   ];
 }
 
-/** Adds what makes a living node look lost, or a lost one alive: short pauses and cuts, firewalls, lost probes, and switches that answer ARP. */
-export function withFalseAlarms(
-  schedule: readonly Misfortune[],
-  random: Random,
-  { nodes, deadMs }: Scene,
-): readonly Misfortune[] {
-  const soon = (fault: Fault): Misfortune => ({ afterMs: Math.round(random.next() * deadMs), fault });
-  const alarm = (): readonly Fault[] => {
-    const node = random.pick(nodes);
-    const peer = random.pick(nodes.filter((name) => name !== node));
-    return random.pick<readonly Fault[]>([
-      [
-        { kind: "freeze", node },
-        { kind: "thaw", node },
-      ],
-      [{ kind: "isolate", node }, { kind: "mend" }],
-      [...nodes.map((name) => ({ kind: "isolate", node: name }) as const).slice(0, 2), { kind: "mend" }],
-      [{ kind: "cut", left: node, right: peer, medium: "eth0" }],
-      [{ kind: "lose-probes", share: random.pick([0, 0.5, 1]) }],
-      [{ kind: random.pick(["proxy", "unproxy"]), resource: "web" }],
-    ]);
-  };
-  return schedule.flatMap((one) => (random.chance(0.4) ? [...alarm().map(soon), one] : [one]));
-}
-
-/** Adds changes of the cluster record to the faults of a cluster without placement rules. */
-export function withRecordChanges(
-  schedule: readonly Misfortune[],
-  random: Random,
-  scene: Scene,
-): readonly Misfortune[] {
-  const makers = recordMakers(random, scene, () => random.pick(scene.nodes));
-  const change = (): Misfortune => ({
-    afterMs: Math.round(random.next() * scene.deadMs),
-    fault: random.pick(makers)(),
-  });
-  return schedule.flatMap((one) => (random.chance(0.4) ? [change(), one] : [one]));
-}
-
 /** Changes of the cluster record at bad moments, and new promotion scores. */
-function recordMakers(
+export function recordMakers(
   random: Random,
   { groups, deadMs }: Scene,
   node: () => string,

@@ -1,14 +1,9 @@
 // Tests that the life of a seed can be written as a transcript, and that playing the transcript gives the same life again.
-import {
-  faultLine,
-  lifeOfSeed,
-  parseFault,
-  parseScene,
-  play,
-  sceneLines,
-  transcriptOf,
-  type Fault,
-} from "@systole/sim";
+import { faultLine, type Fault } from "@systole/sim";
+import { play, transcriptOf } from "../sim/lives/transcript.js";
+import { parseScene, sceneLines } from "../sim/lives/scene-lines.js";
+import { parseFault } from "../sim/lives/parse-fault.js";
+import { lifeOfSeed } from "../sim/lives/life-of-seed.js";
 import { describe, expect, it } from "vitest";
 import { AUTHENTICATOR } from "../sim/simulated-cluster.js";
 

@@ -1,7 +1,7 @@
 // Plays every script in test/scenarios again, and compares the results with those in the file. UPDATE=1 writes the new results into the files: read
 // the changes before you commit them.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { play } from "@systole/sim";
+import { play } from "../sim/lives/transcript.js";
 import { describe, expect, it } from "vitest";
 import { AUTHENTICATOR } from "../sim/simulated-cluster.js";
 

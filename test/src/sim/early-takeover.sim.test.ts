@@ -1,6 +1,7 @@
 // The early takeover, the wait for an owner that still answers, and a node without quorum, in clusters as `init` and `join` make them.
 import type { AgentOrder } from "@systole/core/ports";
-import { clusterOf, parseScene } from "@systole/sim";
+import { clusterOf } from "@systole/sim";
+import { parseScene } from "./lives/scene-lines.js";
 import { describe, expect, it } from "vitest";
 import { forecastOn } from "./forecast/trial.js";
 import { AUTHENTICATOR } from "./simulated-cluster.js";

@@ -1,5 +1,6 @@
 // Random disturbances that leave every service and its node healthy. Then nothing may be stopped, demoted or fenced, and no address may go.
-import { befall, clusterOf, type Fault, lifeOfSeed, Random, type SimulatedCluster } from "@systole/sim";
+import { befall, clusterOf, type Fault, Random, type SimulatedCluster } from "@systole/sim";
+import { lifeOfSeed } from "./lives/life-of-seed.js";
 import { expect, it } from "vitest";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
 import { firstSeeds, seeds } from "../seeds.js";

@@ -1,6 +1,7 @@
 // Random lives in which each address has one before and one after it, so that its faults strike among operations that run side by side.
 import type { GroupMember } from "@systole/core/ports";
-import { lifeOfSeed, live } from "@systole/sim";
+import { live } from "@systole/sim";
+import { lifeOfSeed } from "./lives/life-of-seed.js";
 import { describe, expect, it } from "vitest";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
 import { firstSeeds, seeds } from "../seeds.js";

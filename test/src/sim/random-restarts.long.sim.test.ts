@@ -1,5 +1,6 @@
 // Random lives in which daemons are killed and replaced far more often than in others, in the middle of all other faults.
-import { type LifeInit, lifeOfSeed, live, Random } from "@systole/sim";
+import { type LifeInit, live, Random } from "@systole/sim";
+import { lifeOfSeed } from "./lives/life-of-seed.js";
 import { expect, it } from "vitest";
 import { firstSeeds, seeds } from "../seeds.js";
 import { AUTHENTICATOR } from "./simulated-cluster.js";

@@ -1,5 +1,6 @@
 // A policy at rest skips its decisions. Random lives must send the same frames and run the same operations as with a policy that never rests.
-import { lifeOfSeed, live } from "@systole/sim";
+import { live } from "@systole/sim";
+import { lifeOfSeed } from "./lives/life-of-seed.js";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { Rest } from "../../../core/dist/engine/rest.js";
 import { AUTHENTICATOR } from "./simulated-cluster.js";

@@ -1,5 +1,6 @@
 // Most of the time of a random life is left out by the check `spans`. These lives have only faults of which the daemons can know.
-import { lifeOfSeed, live } from "@systole/sim";
+import { live } from "@systole/sim";
+import { lifeOfSeed } from "./lives/life-of-seed.js";
 import { expect, it } from "vitest";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
 import { withSpanCheck } from "./span-check.js";

@@ -1,5 +1,6 @@
 // Fencing by watchdog and by a shared disk: one writer at all times, and a reset only where nothing else helps.
-import { Complaints, allChecks, clusterOf, DISK, parseScene, type SimulatedCluster } from "@systole/sim";
+import { Complaints, allChecks, clusterOf, DISK, type SimulatedCluster } from "@systole/sim";
+import { parseScene } from "./lives/scene-lines.js";
 import { afterEach, describe, expect, it } from "vitest";
 import { AUTHENTICATOR } from "./simulated-cluster.js";
 

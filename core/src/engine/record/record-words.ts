@@ -1,5 +1,5 @@
 // The record in words, for people: what a change does, and which settings it has.
-import type { ClusterRecord, RecordChange, RecordedWish } from "../../ports/index.js";
+import type { RecordChange, RecordedWish } from "../../ports/index.js";
 
 export function changeText(change: RecordChange): string {
   switch (change.kind) {
@@ -39,26 +39,4 @@ export function changeText(change: RecordChange): string {
 function wishText({ kind, group, node, role }: RecordedWish): string {
   if (role !== undefined) return `${group} is not to be promoted on ${node}`;
   return kind === "move" ? `${group} is to run on ${node}` : `${group} is kept away from ${node}`;
-}
-
-export function settingTexts(record: ClusterRecord): string[] {
-  const { modes, maintenance, wishes, attributes, failures, clusterAttributes = {}, disabled = [] } = record;
-  const leftAlone = maintenance === "cluster" ? ["the cluster"] : maintenance;
-  return [
-    ...Object.entries(modes).map(([node, mode]) => `${node} is in ${mode}`),
-    ...leftAlone.map((name) => `${name} is in maintenance`),
-    ...wishes.map(wishText),
-    ...disabled.map((group) => `${group} is disabled`),
-    ...Object.entries(clusterAttributes).map(([name, value]) => `${name} of the cluster is ${value}`),
-    ...pairs(attributes).map(([node, name, value]) => `${name} of ${node} is ${value}`),
-    ...pairs(failures).map(([node, resource, times]) => `${resource} failed on ${node}: ${times}`),
-  ];
-}
-
-function pairs<Item>(
-  named: Readonly<Record<string, Readonly<Record<string, Item>>>>,
-): readonly (readonly [string, string, Item])[] {
-  return Object.entries(named).flatMap(([node, entries]) =>
-    Object.entries(entries).map(([name, item]) => [node, name, item] as const),
-  );
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { ClusterModel } from "@systole/core";
 import * as fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
-import { loadConfig } from "../../node/config/load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import { factsOf, type MachineFacts } from "../../node/config/machine-facts.js";
 import { machine } from "../../testkit/real-machine.js";
 import { REAL_SHAPES } from "../../testkit/real-shapes.js";

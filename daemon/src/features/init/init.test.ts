@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
-import { loadConfig } from "../../node/config/load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import { machine } from "../../testkit/real-machine.js";
 import { recordingTerminal } from "../../testkit/recording-terminal.js";
 import { seedMachine } from "../../testkit/seed-files.js";

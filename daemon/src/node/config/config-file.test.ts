@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { heartbeatText } from "./config-file.js";
 import { machine } from "../../testkit/real-machine.js";
 import { loadedFrom, makeHaDirectory, SEED_HA_CF, seedMachine } from "../../testkit/seed-files.js";
-import { loadConfig } from "./load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 
 describe("reading configuration files", () => {
   it("refuses authkeys that other users can read, and warns if they can write it", () => {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { place, type PlacedInstance, type PlacementState } from "@systole/core/engine";
 import type { PlacementRules } from "@systole/core/ports";
 import { describe, expect, it } from "vitest";
-import { FIVE_NODE_EXAMPLE, fiveNodeModel } from "../../testkit/simulated-clusters.js";
+import { FIVE_NODE_EXAMPLE, fiveNodeModel } from "../../../../test/src/sim/journaled-clusters.js";
 
 const README = readFileSync(join(FIVE_NODE_EXAMPLE, "README.md"), "utf8");
 const GROUPS = ["db", "web", "copy", "metrics"];

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { loadedFrom, makeHaDirectory, SEED_HA_CF, seedMachine } from "../../testkit/seed-files.js";
 import { DEFAULT_CLIENT_ACCESS } from "./build-model.js";
-import { loadConfig } from "./load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import type { MachineFacts } from "./machine-facts.js";
 
 function load(

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { makeWholeDirectory, seedMachine } from "../../testkit/seed-files.js";
-import { loadConfig } from "./load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import type { LoadedConfig } from "./read-config.js";
 
 const HEAD = `nodes:

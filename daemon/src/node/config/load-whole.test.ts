@@ -11,7 +11,7 @@ import {
   SEED_SYSTOLE_YAML,
   seedMachine,
 } from "../../testkit/seed-files.js";
-import { loadConfig } from "./load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import type { LoadedConfig } from "./read-config.js";
 
 let made: HaDirectory | undefined;

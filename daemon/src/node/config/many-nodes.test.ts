@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { makeWholeDirectory, seedMachine } from "../../testkit/seed-files.js";
-import { loadConfig } from "./load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 
 const OTHERS = Array.from({ length: 99 }, (_, index) => `n${index + 1}`);
 

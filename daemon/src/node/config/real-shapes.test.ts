@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { REAL_SHAPES, type RealShape } from "../../testkit/real-shapes.js";
 import { makeHaDirectory, seedMachine } from "../../testkit/seed-files.js";
-import { loadConfig } from "./load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 
 function load({ haCf, haResources, authKeys = "auth 1\n1 sha1 our-own-key\n", node = "web1" }: RealShape) {
   const files = { "ha.cf": haCf, haresources: haResources, authkeys: authKeys };

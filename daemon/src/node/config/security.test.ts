@@ -7,7 +7,7 @@ import { describe, expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { makeHaDirectory, SEED_HA_CF, seedMachine, type HaDirectory } from "../../testkit/seed-files.js";
 import { temporaryDirectory } from "../../testkit/temporary-directory.js";
-import { loadConfig } from "./load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import type { LoadOptions } from "./read-config.js";
 
 const CRC = "auth 1\n1 crc\n";

@@ -3,6 +3,8 @@
 import { HOST_SDK_VERSION, isPlugin, type ClusterModel, type PluginUse } from "@systole/core";
 import { errorText, SystoleError } from "@systole/core/errors";
 import type { Plugin } from "@systole/core/ports";
+import intersects from "semver/ranges/intersects.js";
+import validRange from "semver/ranges/valid.js";
 import type { Machine } from "../../kit/machine.js";
 import type { PluginSupervisor } from "./hosting/plugin-supervisor.js";
 import { IMPORT_TIMEOUT_MS, importDefault, importPlugin } from "./import-plugin.js";
@@ -141,100 +143,11 @@ function whyMissing(use: string): string {
 function sdkMismatch(range: string | undefined): string | undefined {
   if (range === undefined)
     return `does not name the SDK for which it was built; its author must add \`"${SDK_PACKAGE}": "^${HOST_SDK_VERSION}"\` to peerDependencies`;
-  const fits =
-    earlierSdksIn(range).some((version) => rangeAllows(range, version)) ||
-    rangeAllows(range, HOST_SDK_VERSION);
-  if (fits === undefined)
+  if (validRange(range) === null)
     return `requires ${SDK_PACKAGE} "${range}", which is not a range of versions; its author must write one such as "^${HOST_SDK_VERSION}"`;
-  if (fits) return undefined;
+  // The SDK of this host has all that the earlier ones of its major version have.
+  if (intersects(range, `>=${Number.parseInt(HOST_SDK_VERSION)}.0.0 <=${HOST_SDK_VERSION}`)) return undefined;
   return `was built for SDK ${range}, but this daemon has SDK ${HOST_SDK_VERSION}; install a version of the plugin for SDK ${HOST_SDK_VERSION}, or a Systole with SDK ${range}`;
-}
-
-/** The earlier versions of this major version that a range names, such as 1.0.0 in `~1.0`. The SDK of this host has all that they have. */
-function earlierSdksIn(range: string): readonly string[] {
-  const host = versionOf(HOST_SDK_VERSION) ?? ENDLESS;
-  return [...range.matchAll(/(\d+)(?:\.(\d+))?(?:\.(\d+))?/g)]
-    .map(([, major, minor = 0, patch = 0]): Version => [Number(major), Number(minor), Number(patch)])
-    .filter((version) => version[0] === host[0] && compare(version, host) < 0)
-    .map((version) => version.join("."));
-}
-
-// Version ranges, in the forms that are usual for peer dependencies.
-
-type Version = readonly [major: number, minor: number, patch: number];
-/** All versions from `least` on that are lower than `below`. */
-interface Span {
-  readonly least: Version;
-  readonly below: Version;
-}
-
-const ENDLESS: Version = [Infinity, 0, 0];
-const COMPARATOR = /^(\^|~|>=|<=|>|<|=)?\s*v?(\d+|[xX*])(?:\.(\d+|[xX*]))?(?:\.(\d+|[xX*]))?$/;
-
-/** Whether `version` is in `range`. Undefined: `range` is not a range of versions, but e.g. a path or a tag. */
-export function rangeAllows(range: string, version: string): boolean | undefined {
-  const wanted = versionOf(version);
-  const alternatives = range.split("||").map((part) => spansOf(part.trim()));
-  if (wanted === undefined || alternatives.includes(undefined)) return undefined;
-  return alternatives.some((spans) =>
-    spans?.every(({ least, below }) => compare(wanted, least) >= 0 && compare(wanted, below) < 0),
-  );
-}
-
-function versionOf(text: string): Version | undefined {
-  const [, major, minor, patch] = /^(\d+)\.(\d+)\.(\d+)$/.exec(text) ?? [];
-  return patch === undefined ? undefined : [Number(major), Number(minor), Number(patch)];
-}
-
-/** Parses comparators that are separated by blanks. A version must satisfy all of them. */
-function spansOf(text: string): readonly Span[] | undefined {
-  if (text === "") return [{ least: [0, 0, 0], below: ENDLESS }];
-  const spans = text
-    .replaceAll(/(>=|<=|>|<|=|\^|~)\s+/g, "$1")
-    .split(/\s+/)
-    .map(spanOf);
-  return spans.every((span) => span !== undefined) ? spans : undefined;
-}
-
-function spanOf(text: string): Span | undefined {
-  const [whole, operator = "", ...parts] = COMPARATOR.exec(text) ?? [];
-  if (whole === undefined) return undefined;
-  const [major, minor, patch] = parts.map((part) => (/^\d+$/.test(part ?? "") ? Number(part) : undefined));
-  const least: Version = [major ?? 0, minor ?? 0, patch ?? 0];
-  const next = successor(major, minor, patch);
-  switch (operator) {
-    case "^":
-      return { least, below: major === undefined ? ENDLESS : nextBreaking(major, minor, patch) };
-    case "~":
-      return { least, below: minor === undefined ? next : [least[0], minor + 1, 0] };
-    case ">=":
-      return { least, below: ENDLESS };
-    case ">":
-      return { least: next, below: ENDLESS };
-    case "<":
-      return { least: [0, 0, 0], below: least };
-    case "<=":
-      return { least: [0, 0, 0], below: next };
-    default:
-      return { least, below: next };
-  }
-}
-
-/** The first version above a partial one: 1.3.0 for `1.2`, which means every version 1.2.x. */
-function successor(major: number | undefined, minor: number | undefined, patch: number | undefined): Version {
-  if (major === undefined) return ENDLESS;
-  if (minor === undefined) return [major + 1, 0, 0];
-  return patch === undefined ? [major, minor + 1, 0] : [major, minor, patch + 1];
-}
-
-/** The first version with incompatible changes. For 0.x the minor version counts as the major one, and for 0.0.x the patch version. */
-function nextBreaking(major: number, minor: number | undefined, patch: number | undefined): Version {
-  if (major > 0 || minor === undefined) return [major + 1, 0, 0];
-  return minor > 0 || patch === undefined ? [0, minor + 1, 0] : [0, 0, patch + 1];
-}
-
-function compare(one: Version, other: Version): number {
-  return one[0] - other[0] || one[1] - other[1] || one[2] - other[2];
 }
 
 /** Like `loadPlugins`, but throws `PLUGIN_MISSING` when a plugin cannot be loaded. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { beforeEach, expect, it } from "vitest";
 import { machine } from "../../testkit/real-machine.js";
 import { makeWholeDirectory, type HaDirectory } from "../../testkit/seed-files.js";
-import { loadConfig } from "../config/load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import { examine } from "./examine.js";
 
 const FILE = `nodes: { master: {}, cluster1: {} }

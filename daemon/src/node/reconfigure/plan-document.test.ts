@@ -4,7 +4,7 @@ import { everyKey } from "../config/systole-yaml/schema-keys.js";
 import { machine } from "../../testkit/real-machine.js";
 import { sampleStatus } from "../../testkit/sample-status.js";
 import { makeWholeDirectory, seedMachine } from "../../testkit/seed-files.js";
-import { loadConfig } from "../config/load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import { runningBy } from "./configuration-change.js";
 import { examine } from "./examine.js";
 import { planOf } from "./plan-document.js";

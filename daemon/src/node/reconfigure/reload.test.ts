@@ -8,7 +8,7 @@ import { recordingLogger } from "../../testkit/recording-logger.js";
 import { sampleStatus } from "../../testkit/sample-status.js";
 import { makeWholeDirectory, runningIn, seedMachine, makeHaDirectory } from "../../testkit/seed-files.js";
 import { stub } from "../../testkit/stub.js";
-import { loadConfig } from "../config/load-config.js";
+import { loadConfig } from "../../testkit/load-config.js";
 import { isGood } from "../config/read-config.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 import { NewcomerFile } from "./newcomer-file.js";

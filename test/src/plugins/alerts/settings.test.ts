@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
-import { loadConfig } from "../../../../daemon/src/node/config/load-config.js";
+import { loadConfig } from "../../../../daemon/src/testkit/load-config.js";
 import type { MachineFacts } from "../../../../daemon/src/node/config/machine-facts.js";
 import { machine } from "../../../../daemon/src/testkit/real-machine.js";
 import {

@@ -9,11 +9,11 @@ import {
   Complaints,
   endFaults,
   type Fault,
-  lifeOfSeed,
   Random,
   randomSchedule,
   type Scene,
 } from "@systole/sim";
+import { lifeOfSeed } from "../lives/life-of-seed.js";
 import { DEAD_MS, JoinedCluster, MACHINES } from "../agreement/joined-cluster.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
 import {

@@ -1,5 +1,6 @@
 // Runs the simulated life of a seed, whatever its kind.
-import { lifeOfSeed, live, type Complaint, type LifeKind as SceneKind } from "@systole/sim";
+import { live, type Complaint } from "@systole/sim";
+import { lifeOfSeed, type LifeKind as SceneKind } from "../lives/life-of-seed.js";
 import { agreementLife } from "../agreement/life.js";
 import { forecastLife } from "../forecast/life.js";
 import { AUTHENTICATOR } from "../simulated-cluster.js";

@@ -1,6 +1,6 @@
 // Changes that break the engine on purpose, each in one function, to test that the simulator notices.
 import type { OperationResult } from "@systole/core/ports";
-import type { LifeKind } from "@systole/sim";
+import type { LifeKind } from "../lives/life-of-seed.js";
 
 export interface Mutation {
   /** What the broken engine does wrong. */

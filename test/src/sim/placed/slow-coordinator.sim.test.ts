@@ -1,4 +1,5 @@
-import { clusterOf, lifeOfSeed } from "@systole/sim";
+import { clusterOf } from "@systole/sim";
+import { lifeOfSeed } from "../lives/life-of-seed.js";
 import { expect, it } from "vitest";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
 

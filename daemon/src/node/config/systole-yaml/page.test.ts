@@ -8,7 +8,7 @@ import { machine } from "../../../testkit/real-machine.js";
 import { recordingTerminal } from "../../../testkit/recording-terminal.js";
 import { makeWholeDirectory, seedMachine } from "../../../testkit/seed-files.js";
 import { temporaryDirectory } from "../../../testkit/temporary-directory.js";
-import { loadConfig } from "../load-config.js";
+import { loadConfig } from "../../../testkit/load-config.js";
 
 const PAGE = readFileSync(new URL("../../../../../docs/systole-yaml.md", import.meta.url), "utf8");
 

@@ -4,55 +4,39 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ClassicAuthenticator } from "@systole/auth-classic";
-import type { ClusterModel } from "@systole/core";
-import type { EngineEvent, AgentAction } from "@systole/core/ports";
 import { SpanRecorder } from "@systole/core/spans";
-import {
-  clusterOf,
-  designedPlan,
-  majorityOf,
-  parseScene,
-  SimulatedCluster,
-  type Observer,
-  type SimNode,
-  type SimulatedQuorum,
-} from "@systole/sim";
-import { loadConfig } from "../node/config/load-config.js";
-import type { JournalEntry } from "../node/journal/journal-entry.js";
-import { machine } from "./real-machine.js";
-import { seedMachine } from "./seed-files.js";
-
+import { clusterOf, designedPlan, majorityOf, SimulatedCluster } from "@systole/sim";
+import { parseScene } from "./lives/scene-lines.js";
+import { loadConfig } from "../../../daemon/dist/testkit/load-config.js";
+import { machine } from "../../../daemon/dist/testkit/real-machine.js";
+import { seedMachine } from "../../../daemon/dist/testkit/seed-files.js";
 export const AUTHENTICATOR = new ClassicAuthenticator({
   sign: 1,
   keys: [{ index: 1, method: "sha1", key: "simulated" }],
 });
 const STARTED_AT = Date.UTC(2026, 0, 5, 10, 0, 0);
-
-export class SimulatedJournals implements Observer {
-  private readonly byNode = new Map<string, JournalEntry[]>();
-  readonly recorders = new Map<string, SpanRecorder>();
+export class SimulatedJournals {
+  cluster;
+  byNode = new Map();
+  recorders = new Map();
   /** When each action began, by `node resource`. */
-  private readonly actionStartMs = new Map<string, number>();
-
-  constructor(readonly cluster: SimulatedCluster) {
+  actionStartMs = new Map();
+  constructor(cluster) {
+    this.cluster = cluster;
     cluster.observers.push(this);
   }
-
   /** `scene`: the first line of a simulator transcript, e.g. `cluster alpha bravo, around fencing, …`. */
-  static ofScene(scene: string, seed = 1): SimulatedJournals {
+  static ofScene(scene, seed = 1) {
     return new SimulatedJournals(clusterOf(parseScene([scene]).scene, seed, AUTHENTICATOR).cluster);
   }
-
-  of(node: string): readonly JournalEntry[] {
+  of(node) {
     return this.byNode.get(node) ?? [];
   }
-
   /** The wall time that the simulation has reached. */
-  get wallMs(): number {
+  get wallMs() {
     return STARTED_AT + this.cluster.nowMs;
   }
-
-  lived({ name }: SimNode, event: "begins" | "killed" | "left" | "power-off"): void {
+  lived({ name }, event) {
     if (event !== "begins") return;
     this.recorders.set(name, new SpanRecorder(name));
     const groups = this.cluster.plan.groups.map(({ key, home, resources }) => {
@@ -64,19 +48,16 @@ export class SimulatedJournals implements Observer {
       fields: { nodes: this.cluster.names, groups },
     });
   }
-
-  ordered({ name }: SimNode, resource: string): void {
+  ordered({ name }, resource) {
     this.actionStartMs.set(`${name} ${resource}`, this.cluster.nowMs);
   }
-
-  done(node: SimNode, resource: string, action: AgentAction, ok: boolean): void {
+  done(node, resource, action, ok) {
     if (!ok || (action !== "start" && action !== "stop")) return;
     const tookMs = Math.round(this.cluster.nowMs - (this.actionStartMs.get(`${node.name} ${resource}`) ?? 0));
     const name = action === "start" ? "resource.started" : "resource.stopped";
     this.add(node.name, { name, level: "info", fields: { resource, tookMs } });
   }
-
-  stepped(...[node, input, effects]: Parameters<NonNullable<Observer["stepped"]>>): void {
+  stepped(...[node, input, effects]) {
     const { name } = node;
     if (input.kind === "operator.requested")
       this.add(name, { name: "operator.requested", level: "info", fields: { ...input.request } });
@@ -87,8 +68,7 @@ export class SimulatedJournals implements Observer {
       for (const one of [event, ...(recorder?.hear(event, now) ?? [])]) this.add(name, one);
     if (node.alive) for (const event of recorder?.look(node.engine.view(), now) ?? []) this.add(name, event);
   }
-
-  private add(node: string, { name, level, fields }: EngineEvent): void {
+  add(node, { name, level, fields }) {
     if (level === "debug") return;
     const entries = this.byNode.get(node) ?? [];
     const time = new Date(this.wallMs).toISOString();
@@ -96,11 +76,9 @@ export class SimulatedJournals implements Observer {
     this.byNode.set(node, entries);
   }
 }
-
 export const FIVE_NODE_EXAMPLE = fileURLToPath(new URL("../../../examples/five-node", import.meta.url));
-
 /** The configuration as node `alpha` reads it. */
-export function fiveNodeModel(): ClusterModel {
+export function fiveNodeModel() {
   // Not `makeWholeDirectory`, because the model is also needed outside a test.
   const haDirectory = mkdtempSync(join(tmpdir(), "systole-config-"));
   copyFileSync(join(FIVE_NODE_EXAMPLE, "systole.yaml"), join(haDirectory, "systole.yaml"));
@@ -111,10 +89,9 @@ export function fiveNodeModel(): ClusterModel {
   if (model === undefined) throw new Error(problems.map(({ message }) => message).join("\n"));
   return model;
 }
-
 /** Returns the cluster; the caller starts it. */
-export function fiveNodes(model: ClusterModel = fiveNodeModel()): SimulatedCluster {
-  const quorums = new Map<string, SimulatedQuorum>();
+export function fiveNodes(model = fiveNodeModel()) {
+  const quorums = new Map();
   const { nodes, groups, placement, isolation, timings } = model;
   const plan = designedPlan({
     nodes,
@@ -130,3 +107,4 @@ export function fiveNodes(model: ClusterModel = fiveNodeModel()): SimulatedClust
   quorums.set("majority", majorityOf(cluster));
   return cluster;
 }
+//# sourceMappingURL=journaled-clusters.js.map

@@ -3,14 +3,17 @@
 //   cluster alpha bravo, around nothing, deadtime 1s, keepalive 100ms, auto_failback on
 import type { GroupMember, GroupSpec, OnFail, PlacementConstraint } from "@systole/core/ports";
 import {
-  SPECIALITIES,
   type GroupPlace,
+  GUARDED_AGENT,
+  PROMOTING_AGENT,
   type Scene,
   type ScenePlacement,
+  spanText,
+  SPECIALITIES,
   type Speciality,
   type Surroundings,
-} from "../lives/scene.js";
-import { GUARDED_AGENT, PROMOTING_AGENT } from "../cluster-plan.js";
+} from "@systole/sim";
+import { parseSpan } from "./parse-fault.js";
 
 export interface SceneAndSeed {
   readonly scene: Scene;
@@ -287,23 +290,3 @@ function parseRule(text: string): PlacementConstraint {
 }
 
 // Durations have a unit: 100ms, 1.5s, 2min, 1h.
-
-const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, h: 3_600_000 };
-
-/** Returns a duration in milliseconds. Throws if the text is not a duration. */
-export function parseSpan(text: string): number {
-  const [, number = "", unit = ""] = /^([+-]?\d+(?:\.\d+)?)(ms|s|min|h)$/.exec(text) ?? [];
-  const unitMs = UNITS_MS[unit];
-  if (unitMs === undefined)
-    throw new Error(`"${text}" is not a duration; write for example 100ms, 1.5s, 2min or 1h`);
-  return Number(number) * unitMs;
-}
-
-/** Writes a duration in the largest unit in which it is a whole number. */
-export function spanText(ms: number): string {
-  for (const unit of ["h", "min", "s"]) {
-    const unitMs = UNITS_MS[unit] ?? 1;
-    if (ms !== 0 && ms % unitMs === 0) return `${ms / unitMs}${unit}`;
-  }
-  return `${ms}ms`;
-}

@@ -1,23 +1,24 @@
 // Chooses a whole simulated life from a seed: the cluster, its faults, whether it is a mixed pair of Systole and heartbeat, and whether it is
 // special.
 import type { Authenticator, GroupSpec, OnFail, OperationResult, RecoveryRules } from "@systole/core/ports";
-import { Random } from "../random.js";
-import type { LifeInit } from "./life.js";
 import {
-  initScene,
-  placedScene,
-  randomScene,
-  SPECIALITIES,
+  DISK,
+  type Fault,
+  type LifeInit,
+  type Misfortune,
+  NEIGHBOURS,
+  Random,
+  randomSchedule,
+  recordMakers,
   type Scene,
+  SPECIALITIES,
   type Speciality,
   type Surroundings,
+  WATCHDOG_BEHAVIOURS,
   watchdogMsOf,
-} from "./scene.js";
-import { randomSchedule, withFalseAlarms, withRecordChanges } from "./schedule.js";
-import type { Weather } from "../network.js";
-import { DISK, WATCHDOG_BEHAVIOURS } from "../watchdog.js";
-import type { Fault, Misfortune } from "./fault.js";
-import { NEIGHBOURS } from "./forged-frames.js";
+  type Weather,
+} from "@systole/sim";
+import { initScene, placedScene, randomScene } from "./random-scenes.js";
 
 export type LifeKind = "init" | "mixed" | "placed" | "watchdog";
 
@@ -361,4 +362,43 @@ function rareFault(scene: Scene, random: Random): Fault {
     () => ({ kind: "replace", node, afterMs: random.pick([1, scene.deadMs / 4, scene.deadMs]) }),
   ];
   return random.pick(makers)();
+}
+
+/** Adds what makes a living node look lost, or a lost one alive: short pauses and cuts, firewalls, lost probes, and switches that answer ARP. */
+export function withFalseAlarms(
+  schedule: readonly Misfortune[],
+  random: Random,
+  { nodes, deadMs }: Scene,
+): readonly Misfortune[] {
+  const soon = (fault: Fault): Misfortune => ({ afterMs: Math.round(random.next() * deadMs), fault });
+  const alarm = (): readonly Fault[] => {
+    const node = random.pick(nodes);
+    const peer = random.pick(nodes.filter((name) => name !== node));
+    return random.pick<readonly Fault[]>([
+      [
+        { kind: "freeze", node },
+        { kind: "thaw", node },
+      ],
+      [{ kind: "isolate", node }, { kind: "mend" }],
+      [...nodes.map((name) => ({ kind: "isolate", node: name }) as const).slice(0, 2), { kind: "mend" }],
+      [{ kind: "cut", left: node, right: peer, medium: "eth0" }],
+      [{ kind: "lose-probes", share: random.pick([0, 0.5, 1]) }],
+      [{ kind: random.pick(["proxy", "unproxy"]), resource: "web" }],
+    ]);
+  };
+  return schedule.flatMap((one) => (random.chance(0.4) ? [...alarm().map(soon), one] : [one]));
+}
+
+/** Adds changes of the cluster record to the faults of a cluster without placement rules. */
+export function withRecordChanges(
+  schedule: readonly Misfortune[],
+  random: Random,
+  scene: Scene,
+): readonly Misfortune[] {
+  const makers = recordMakers(random, scene, () => random.pick(scene.nodes));
+  const change = (): Misfortune => ({
+    afterMs: Math.round(random.next() * scene.deadMs),
+    fault: random.pick(makers)(),
+  });
+  return schedule.flatMap((one) => (random.chance(0.4) ? [change(), one] : [one]));
 }

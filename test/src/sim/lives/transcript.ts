@@ -1,17 +1,24 @@
 // Plays scripts of faults on a simulated cluster, and writes what happens into the script, which can be played again.
 import { type Authenticator, errorText } from "@systole/core/ports";
 import { secondsText } from "@systole/core/words";
-import { allChecks } from "../checks/all-checks.js";
-import { Complaints } from "../checks/complaints.js";
-import { unrest } from "../checks/liveness.js";
-import type { SimulatedCluster } from "../cluster.js";
-import { befall, type Misfortune } from "../lives/fault.js";
-import { leaveInPeace } from "../lives/peace.js";
-import { clusterOf, type Scene, type Stage } from "../lives/scene.js";
-import type { SimNode } from "../node.js";
-import { faultLine, parseFault } from "./fault-lines.js";
-import { Narrator } from "./narrator.js";
-import { isSceneLine, parseScene, parseSpan, sceneLines, spanText } from "./scene-lines.js";
+import {
+  allChecks,
+  befall,
+  clusterOf,
+  Complaints,
+  faultLine,
+  leaveInPeace,
+  type Misfortune,
+  Narrator,
+  type Scene,
+  type SimNode,
+  type SimulatedCluster,
+  spanText,
+  type Stage,
+  unrest,
+} from "@systole/sim";
+import { parseFault, parseSpan } from "./parse-fault.js";
+import { isSceneLine, parseScene, sceneLines } from "./scene-lines.js";
 
 /** Writes the life of a cluster as a script with results. `stage`: see `LifeInit`. */
 export function transcriptOf(
