@@ -178,4 +178,5 @@ export { alertsIn } from "../node/status/alerts.js";
 export { ExpiredCertificates } from "../node/status/expired-certificates.js";
 export { replicationBehind, replicationOf } from "../node/status/replication.js";
 export { nameOfCluster, statusDocument } from "../node/status/status-document.js";
+export { summaryOf } from "../node/status/summary.js";
 export { switchoverCosts } from "../node/status/switchover-costs.js";

@@ -13,6 +13,7 @@ import { statusDocument } from "../status/status-document.js";
 import { Alert, Forecast, type StatusDocument } from "../status/status-schema.js";
 import type { DaemonContext, Service } from "./service.js";
 import { jointForecaster, PEER_MS, PeerStandpoint } from "./standpoints.js";
+import { summaryOf } from "../status/summary.js";
 
 /** How long the status waits for a peer that left the last question unanswered. */
 const SILENT_PEER_MS = 15;
@@ -189,6 +190,7 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
   });
   return {
     ...status,
+    summary: summaryOf({ ...status, alerts }),
     alerts,
     groups: withDrains(groups, problems),
     unanswered: unansweredAmong(answers),

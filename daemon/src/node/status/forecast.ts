@@ -64,5 +64,11 @@ export function riskSentences(risks: readonly GroupRisk[]): readonly { groups: s
 /** The first names, and the number of further ones. */
 export function namesText(names: readonly string[], most = 5): string {
   const more = names.length - most;
-  return more > 0 ? `${names.slice(0, most).join(", ")} and ${more} more` : names.join(", ");
+  const shown = more > 0 ? [...names.slice(0, most), `${more} more`] : names;
+  return shown.length > 1 ? `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}` : shown.join("");
+}
+
+/** The beginning of a sentence: `web is`, or `web and db are`. */
+export function namesAre(names: readonly string[]): string {
+  return `${namesText(names)} ${names.length > 1 ? "are" : "is"}`;
 }

@@ -22,6 +22,7 @@ import type { ForecastWatch } from "./forecast-watch.js";
 import { whyUnsettled, withRealRoles } from "./replication.js";
 import type { Replication } from "./replication-schema.js";
 import { type Alert, StatusDocument } from "./status-schema.js";
+import { summaryOf } from "./summary.js";
 
 /** Returns the document for the present state. */
 export function statusDocument(status: ClusterStatus, joint?: JointForecast): StatusDocument {
@@ -56,7 +57,8 @@ export function statusDocument(status: ClusterStatus, joint?: JointForecast): St
     joint ?? { forecast: status.forecasts?.latest() },
   );
   const { schemaVersion, node, stable, why, ...rest } = situation;
-  return { schemaVersion, node, stable, why, alerts: alertsOf(situation, status.alerts), ...rest };
+  const alerts = alertsOf(situation, status.alerts);
+  return { schemaVersion, node, summary: summaryOf({ ...situation, alerts }), stable, why, alerts, ...rest };
 }
 
 // `Omit` names the fields of a view that the document leaves out.

@@ -260,16 +260,28 @@ const FullDisk = v.object({
 export const Alert = v.object({
   level: described(
     v.picklist(["outage", "degraded"]),
-    "`outage`: no node serves the groups in `about`; `degraded`: every group is served, but the next fault may cause an outage",
+    "`outage`: clients of the groups in `about` get no answer; `degraded`: the next fault may cause an outage",
   ),
   name: described(v.string(), "a fixed word for programs, such as `group-unserved`"),
   about: described(v.array(v.string()), "names of groups, nodes or services"),
   node: optional(v.string(), "the peer that reports it; absent: the answering node"),
-  text: described(v.string(), "a sentence"),
+  title: optional(v.string(), "what is wrong, as one sentence; absent: `text` says no more"),
+  text: described(v.string(), "what is wrong and why, as sentences"),
   advice: optional(v.string(), "what to do, as a sentence"),
   forMs: optional(Count, "how long the problem has lasted, as far as this daemon has seen"),
 });
 export type Alert = v.InferOutput<typeof Alert>;
+
+export const Summary = v.object({
+  state: described(
+    v.picklist(["served", "degraded", "not-monitored", "unknown", "outage"]),
+    "the worst that applies; `unknown`: a node that this one cannot reach may serve a group",
+  ),
+  text: described(v.string(), "which groups are served, as sentences"),
+  down: described(v.array(v.string()), "the groups whose clients get no answer"),
+  unmonitored: described(v.array(v.string()), "the groups that are not checked, as in maintenance"),
+});
+export type Summary = v.InferOutput<typeof Summary>;
 
 const Risk = v.object({
   without: described(v.string(), "the node or witness after whose loss no node would serve the group"),
@@ -300,6 +312,7 @@ const Status = v.object({
   cluster: optional(v.string(), "the name of the cluster; absent: it has none"),
   stable: described(v.boolean(), "true when no group is moving or about to move, and no standby catches up"),
   why: described(v.string(), "what the cluster waits for, or why it is stable, as a sentence"),
+  summary: optional(Summary, "whether clients are served; absent: the daemon is older than 2.0"),
   alerts: optional(
     v.array(Alert),
     "problems that need an operator, the worst first; absent: the daemon is too old to report them",
