@@ -203,6 +203,14 @@ export async function stage({ forOthers }) {
   return TREE;
 }
 
+/** A package that needs the daemon needs the one of this build. npm would remove any other. */
+function requireDaemon(directory, version) {
+  const manifest = manifestOf(directory);
+  for (const needs of [manifest.dependencies, manifest.peerDependencies])
+    if (needs?.["@systole/daemon"] !== undefined) needs["@systole/daemon"] = version;
+  writeManifest(directory, manifest);
+}
+
 async function makeTree(version, forOthers) {
   mkdirSync(join(target, "bin"), { recursive: true });
   const done = new Set();
@@ -220,6 +228,7 @@ async function makeTree(version, forOthers) {
   // The other packages keep the version of the SDK: to npm, `^1.0.0` of a plugin does not allow 1.1.0-dev.
   const daemon = join(target, "node_modules/@systole/daemon");
   writeManifest(daemon, { ...manifestOf(daemon), version });
+  for (const name of ownNames) requireDaemon(join(target, "node_modules", name), version);
   // A daemon of 1.2 that still runs starts the worker of an update by this path.
   writeFileSync(join(daemon, "dist/main.js"), 'import "./bundle/main.js";\n');
   const { name, description, license, engines } = manifestOf(root);

@@ -7,13 +7,13 @@ export { secondsText } from "./events/words.js";
 
 /** The events of a simulated heartbeat. */
 const OF_HEARTBEAT: Readonly<Record<string, (fields: EngineEvent["fields"]) => string>> = {
-  "heartbeat.node.restarted": ({ node }) => `hears that ${String(node)} has restarted`,
-  "heartbeat.comm.up": () => "has heard every other node, or waited long enough",
-  "heartbeat.node.status": ({ node, status }) => `hears ${String(node)}: ${String(status)}`,
-  "heartbeat.node.dead": ({ node }) => `declares ${String(node)} dead`,
-  "heartbeat.node.late": ({ node }) => `has not heard ${String(node)} for too long`,
+  "heartbeat.node.restarted": ({ node }) => `learns that ${String(node)} has restarted`,
+  "heartbeat.comm.up": () => "has reached every other node, or waited long enough",
+  "heartbeat.node.status": ({ node, status }) => `reaches ${String(node)}: ${String(status)}`,
+  "heartbeat.node.dead": ({ node }) => `declares ${String(node)} offline`,
+  "heartbeat.node.late": ({ node }) => `has not reached ${String(node)} for too long`,
   "heartbeat.takeover": ({ node }) => `takes over the groups of ${String(node)}`,
-  "heartbeat.partition.healed": ({ node }) => `hears ${String(node)} again, which it had declared dead`,
+  "heartbeat.partition.healed": ({ node }) => `reaches ${String(node)} again, which it had declared offline`,
   "heartbeat.both.own": () => "reports that both nodes own the same groups",
   "heartbeat.leaving": ({ restart }) =>
     restart === true ? "stops everything to restart itself" : "stops everything and leaves",
@@ -56,7 +56,7 @@ export function isCounted(name: string): boolean {
 export function wordsForCounted(name: string, count: number): string | undefined {
   const often = count === 1 ? "once" : `${count} times`;
   if (COMMON.has(name) && count < FEW) return undefined;
-  return COUNTED[name]?.(often) ?? `refuses frames, ${often}: ${REFUSALS[name] ?? name}`;
+  return COUNTED[name]?.(often) ?? `refuses packets, ${often}: ${REFUSALS[name] ?? name}`;
 }
 
 const REFUSALS: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../daemon/systole.schema.json
 # Five machines at three places keep a shop open. The file is the same on each: /etc/ha.d/systole.yaml, with the key in /etc/ha.d/cluster.key.
 cluster: shop
-preset: lan # a machine that is silent for 2 s counts as dead
+preset: lan # a machine that is silent for 2 s counts as offline
 
 nodes:
   alpha: { address: 10.10.180.11, site: north }

@@ -53,7 +53,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} nodes of {{ or $labels.systole_cluster $labels.job }} serve {{ $labels.group }}."
-          description: "The nodes do not hear each other. Check the network between them, and stop the group on one of them."
+          description: "The nodes do not reach each other. Check the network between them, and stop the group on one of them."
       - alert: SystoleNotScraped
         expr: absent(systole:target:info)
         for: 5m
@@ -83,7 +83,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The other nodes do not hear {{ $labels.node }}."
+          summary: "The other nodes do not reach {{ $labels.node }}."
           description: "Fewer nodes can take over. Check its machine, its daemon and the network."
       - alert: SystoleLinkDown
         expr: |
@@ -92,7 +92,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not hear {{ $labels.node }} over {{ $labels.medium }}."
+          summary: "{{ $labels.instance }} does not reach {{ $labels.node }} over {{ $labels.medium }}."
           description: "Check the cable and the switch before the other link fails too."
       - alert: SystoleWitnessDown
         expr: (systole_witness_up == 0) * on (job, cluster, instance) group_left (systole_cluster) systole:target:info
@@ -107,7 +107,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot use the fence device {{ $labels.device }}."
-          description: "Groups of a silent node are not taken over before it is fenced. Run `systole fence test NODE`."
+          description: "Groups of an unreachable node are not taken over before it is fenced. Run `systole fence test NODE`."
       - alert: SystoleStandbyLags
         expr: |
           max by (job, cluster, systole_cluster, group, node) (

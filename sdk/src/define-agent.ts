@@ -94,7 +94,8 @@ export function agentOf(written: unknown, plugin: string | undefined): ResourceA
       throw error;
     }
   };
-  define("validate", () => validate);
+  // A value, because only those count as methods where the agent runs in a process of its own.
+  Object.defineProperty(agent, "validate", { value: validate, enumerable: true, writable: true });
   define("supports", () => own["supports"] ?? NOTHING_MORE);
   define(DEFINITION, () => own);
   return agent as ResourceAgent;

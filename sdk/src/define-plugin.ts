@@ -14,6 +14,7 @@ import {
 } from "@systole/core/ports";
 import { type AgentDefinition, agentOf } from "./define-agent.js";
 import { Config, injectedInto } from "./inject.js";
+import type { InputOf } from "./schemas.js";
 
 /** An agent needs only `start`, `stop` and `status`. */
 type Implementation<Port> = Port extends ResourceAgent ? AgentDefinition<never> : Port;
@@ -54,15 +55,8 @@ export interface PluginDefinition<Schema extends StandardSchema | undefined = St
   register(host: PluginHost, config: ConfigOf<Schema>): void;
 }
 
-/** What a schema accepts. One that does not say so is taken to accept its output. */
-export type OptionsOf<Schema> = Schema extends StandardSchema
-  ? NonNullable<Schema["~standard"]["types"]> extends {
-      readonly input: infer Input;
-      readonly output: infer Output;
-    }
-    ? Partial<unknown extends Input ? Output : Input>
-    : never
-  : never;
+/** A part of what a schema accepts. */
+export type OptionsOf<Schema> = Partial<InputOf<Schema>>;
 
 /**
  * A call returns the plugin with a part of its configuration, for `runDaemon`. systole.yaml gives the rest. Lists that both give are joined, and any

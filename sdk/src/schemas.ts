@@ -7,8 +7,14 @@ import {
   type StandardSchema,
 } from "@systole/core/ports";
 
+/** What a schema accepts. One that does not say so is taken to accept its output. */
+export type InputOf<Schema> =
+  Schema extends StandardSchema<infer Output, infer Input> ? (unknown extends Input ? Output : Input) : never;
+
 /** Makes a schema of a function that returns the parsed value. The message of its error says what to write instead. */
-export function schemaOf<Output>(parse: (written: unknown) => Output): StandardSchema<Output> {
+export function schemaOf<Output, Input = Output>(
+  parse: (written: unknown) => Output,
+): StandardSchema<Output, Input> {
   return standard((written) => {
     try {
       return { value: parse(written) };
@@ -21,7 +27,10 @@ export function schemaOf<Output>(parse: (written: unknown) => Output): StandardS
 /** The schema of a mapping with these keys and no others. The schema of an absent key gets undefined. */
 export function fields<Shape extends Readonly<Record<string, StandardSchema>>>(
   shape: Shape,
-): StandardSchema<{ readonly [Key in keyof Shape]: ConfigOf<Shape[Key]> }> {
+): StandardSchema<
+  { readonly [Key in keyof Shape]: ConfigOf<Shape[Key]> },
+  { readonly [Key in keyof Shape]: InputOf<Shape[Key]> }
+> {
   return standard(async (written = {}) => {
     const keys = Object.keys(shape).join(", ");
     if (!isRecord(written)) return { issues: [{ message: `write a mapping with the keys ${keys}` }] };
@@ -38,7 +47,9 @@ export function fields<Shape extends Readonly<Record<string, StandardSchema>>>(
   });
 }
 
-function standard<Output>(validate: StandardSchema<Output>["~standard"]["validate"]): StandardSchema<Output> {
+function standard<Output, Input>(
+  validate: StandardSchema<Output>["~standard"]["validate"],
+): StandardSchema<Output, Input> {
   return { "~standard": { version: 1, vendor: "systole", validate } };
 }
 

@@ -77,9 +77,9 @@ export interface ClusterPlan {
   readonly groups: readonly GroupSpec[];
   /** Placement rules. Absent: each group has a home node. */
   readonly placement?: PlacementRules;
-  /** The interval between status messages. */
+  /** The interval between heartbeats. */
   readonly keepaliveMs: number;
-  /** A node that was not heard for so long is dead. Several times `keepaliveMs`. */
+  /** A node that was unreachable for so long is dead. Several times `keepaliveMs`. */
   readonly deadMs: number;
   /**
    * The address guard removes a node's addresses when its daemon has sent no status message for so long, and immediately when the daemon ends in a
@@ -139,7 +139,7 @@ export interface Design {
   readonly quorums?: ReadonlyMap<string, SimulatedQuorum>;
   /** Stateless groups whose addresses have `canProbe` may be taken over early. Default true. */
   readonly earlyTakeover?: boolean;
-  /** Who votes on the cluster record. Default: nobody. */
+  /** Who votes on the cluster state. Default: nobody. */
   readonly voting?: VotingRule;
   /** Saving takes `SimNode.flushMs`, and a daemon that ends meanwhile loses the write. Default false. */
   readonly slowDisks?: boolean;

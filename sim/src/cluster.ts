@@ -52,7 +52,7 @@ export class SimulatedCluster extends SimulationLog {
   operationMs = 10;
   /** How long an agent takes for any other operation, such as a status. */
   lookMs = 1;
-  /** How long the connections of an address last after a planned move. */
+  /** How long the connections of an address last after a switchover. */
   drainMs = 700;
   private readonly timeline = new Timeline();
   private readonly randomSource: Random;

@@ -22,7 +22,7 @@ export class SimNode {
   readonly disk = new Disk();
   /** Resources that run on the machine, also those that an earlier daemon has started. */
   readonly running = new Set<string>();
-  /** Resources that run without serving their group, before or after a planned move. */
+  /** Resources that run without serving their group, before or after a switchover. */
   readonly idle = new Set<string>();
   /** Resources that are promoted. */
   readonly promoted = new Set<string>();

@@ -153,7 +153,7 @@ export class SimulatedWitness implements SimulatedQuorum {
     const { name = "witness" } = this.timings;
     const dateMs = (this.date += 1);
     const askedAtMs = world.nowMs;
-    // A node that hears all its peers needs no lease.
+    // A node that reaches all its peers needs no lease.
     const isComplete = nodes.every((node) => alive.includes(node));
     if (isComplete) this.leases.delete(self);
     let isAnswered = false;

@@ -240,7 +240,7 @@ export interface TextStore {
 export interface LeaseStore extends TextStore {
   /** The clock by which leases end: `processClock()` if only one process writes, otherwise `wallClock`. */
   readonly clock: LeaseClock;
-  /** A second text for each cluster, of up to 301 kB. Absent: the witness grants leases, but does not vote on the cluster record. */
+  /** A second text for each cluster, of up to 301 kB. Absent: the witness grants leases, but does not vote on the cluster state. */
   readonly registers?: TextStore;
 }
 

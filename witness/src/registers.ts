@@ -1,4 +1,4 @@
-// The register of a cluster: one text in which its nodes keep this witness's vote and the encrypted cluster record. The witness does not read the
+// The register of a cluster: one text in which its nodes keep this witness's vote and the encrypted cluster state. The witness does not read the
 // text. It is stored as a version, then a newline and the text if there is one.
 //
 // Versions are random, also that of a register without a text. So no version from before a loss of the store matches afterwards, and a write that
@@ -52,7 +52,7 @@ function problemOf(text: string): string | undefined {
   if (/\P{ASCII}/u.test(text)) return "the text of a register must be ASCII";
   const bytes = JSON.stringify(text).length - '""'.length;
   if (bytes <= MAX_REGISTER_BYTES) return undefined;
-  return `the cluster record needs ${bytes} bytes, but a witness keeps at most ${MAX_REGISTER_BYTES}; shorten the configuration, or delete attributes and values`;
+  return `the cluster state needs ${bytes} bytes, but a witness keeps at most ${MAX_REGISTER_BYTES}; shorten the configuration, or delete attributes and values`;
 }
 
 /** Creates the register if the cluster has none. */

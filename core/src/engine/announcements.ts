@@ -1,4 +1,4 @@
-// Joins what ownership and placement publish in status messages and save to the disk. When either part changes, both are sent and saved.
+// Joins what ownership and placement publish in heartbeats and save to the disk. When either part changes, both are sent and saved.
 import type { PolicyOutput } from "../ports/index.js";
 import type { PlacementStrategy } from "./placement/strategy.js";
 

@@ -441,7 +441,7 @@ interface Moment {
 type NodeChanged = Extract<MembershipOutput, { kind: "node.changed" }>;
 type LinkChanged = Extract<MembershipOutput, { kind: "link.changed" }>;
 
-/** `nodes` is the view at the time of the change: it shows when a silent node was heard last. */
+/** `nodes` is the view at the time of the change: it shows when an unreachable node was heard last. */
 function nodeEvent(
   { node, from, to, reason }: NodeChanged,
   nodes: readonly NodeView[],

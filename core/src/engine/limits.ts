@@ -73,7 +73,7 @@ export const LIMITS = {
   longestWatchdogMs: 30_000,
   /** Longest pause between two feedings of a watchdog, and between two reads of a mailbox. */
   feedEveryMs: 1000,
-  /** How long an operator waits for a node that is still heard to reset itself. */
+  /** How long an operator waits for a node that is still reachable to reset itself. */
   resetWithinMs: 30_000,
   /** Messages that a node sent just before it was fenced may arrive this much later; they do not count as a sign of life. */
   fencedEchoMs: 2000,
@@ -84,7 +84,7 @@ export const LIMITS = {
    * other only through a third would otherwise claim without end. The wait ends early when another peer dies or leaves.
    */
   secondHandClaimMs: 10_000,
-  /** A node that has never heard a peer asks the network whether a group's address is in use. If it is, the node asks again after this time … */
+  /** A node that has never reached a peer asks the network whether a group's address is in use. If it is, the node asks again after this time … */
   elsewhereAgainMs: 3000,
   /** … plus this much for each node before it in the configuration, so that two nodes do not keep detecting each other's questions. */
   elsewhereTurnMs: 700,
@@ -165,11 +165,11 @@ export const PLACEMENT_LIMITS = {
   valueCharacters: 32_768,
   /** @limit Cluster record: Size of a node's attributes that last until a reboot. */
   nodeAttributeBytes: 256_000,
-  /** Changes of the cluster record that one node has requested and that are not answered yet. */
+  /** Changes of the cluster state that one node has requested and that are not answered yet. */
   recordChanges: 64,
 } as const;
 
-/** Bounds of the agreement on the cluster record. */
+/** Bounds of the agreement on the cluster state. */
 export const RECORD_LIMITS = {
   /** Nodes and witnesses that vote. */
   voters: 7,

@@ -215,7 +215,7 @@ class Policy implements PolicyMachine {
     this.chooseProtocol(nodes);
     this.ownership.unreadable.step(input, nodes, nowMs);
     const owned = this.owned(nodes);
-    // Requests that concern placement, the cluster record, and changes of the configuration.
+    // Requests that concern placement, the cluster state, and changes of the configuration.
     const left = this.placement.handle(input, owned, nowMs);
     if (left.kind === "reconfigured") this.reconfigure(left);
     this.placement.prepare(owned, nodes, nowMs);

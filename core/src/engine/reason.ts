@@ -23,27 +23,25 @@ export function joined(text: string, first: Reason, ...others: readonly (Reason 
   return { cause: first.cause, about: [...new Set(about)], text };
 }
 
-/** What a reason says about a node, and the same in the past. Longer phrases come first. */
-const PAST: Readonly<Record<string, string>> = {
-  "is dead, and must be fenced": "was dead",
-  "is dead": "was dead",
-  "is not there": "was not there",
-  "is leaving": "was leaving",
-  "is stopping": "was stopping",
-  "is in standby": "was in standby",
-  "cannot serve it": "could not serve it",
-  "reaches more": "reached more",
-  "has the highest": "had the highest",
-  "is the only node that can": "was the only node that could",
-};
-const ABOUT_A_NODE = new RegExp(`(?<=^|; )(\\S+) (${Object.keys(PAST).join("|")})`, "g");
+export const NO_OTHER_NODE = "no other node is online";
 
-/** The reason of a claim is shown as long as the claim lasts. This puts what it says about nodes that are `fit` now into the past. */
-export function inRetrospect(text: string, fit: (node: string) => boolean): string {
-  return text.replace(ABOUT_A_NODE, (all, node: string, phrase: string) =>
-    // A node stops only for a moment, whatever it does afterwards.
-    fit(node) || phrase === "is stopping" ? `${node} ${PAST[phrase]}` : all,
-  );
+/** Several reasons that hold together: `alpha is offline, and it is banned from bravo`. */
+export function allOf(texts: readonly string[]): string {
+  const all = [...new Set(texts)];
+  return all.length < 2 ? all.join("") : `${all.slice(0, -1).join(", ")}, and ${all.at(-1)}`;
+}
+
+/** What a node did when a group left it. */
+const DID: Partial<Record<GroupCause, string>> = {
+  "node-lost": "was offline",
+  "node-leaving": "was stopping",
+  "node-mode": "was stopping or in standby",
+  failed: "could not serve it",
+};
+
+/** The reason of a claim is shown as long as the claim lasts. This is the sentence for the time after its node has recovered. */
+export function inRetrospect(cause: GroupCause, node: string): string | undefined {
+  return DID[cause] && `it came here when ${node} ${DID[cause]}`;
 }
 
 /** A sentence names at most so many groups. */
@@ -57,5 +55,7 @@ export function firstOnes(items: readonly string[]): readonly string[] {
 
 /** For the answer to a request that the `absent` nodes have missed. */
 export function everyNodeBut(absent: readonly string[]): string {
-  return absent.length === 0 ? "every node" : `every node except ${firstOnes(absent).join(", ")} (not heard)`;
+  return absent.length === 0
+    ? "every node"
+    : `every node except ${firstOnes(absent).join(", ")} (unreachable)`;
 }

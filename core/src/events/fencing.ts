@@ -30,7 +30,7 @@ export const FENCE_EVENTS = {
   "fence.not-verified": event(
     "warn",
     ANSWER,
-    "hears from {device} that {node} is fenced, but it may still be on[: {reason}]",
+    "learns from {device} that {node} is fenced, but it may still be on[: {reason}]",
     { causes: OF_A_CASE },
   ),
   "fence.hook-failed": event(
@@ -62,7 +62,7 @@ export const FENCE_EVENTS = {
   "fence.node-back": event(
     "info",
     { ...NODE, ...WHY },
-    "hears {node} again, which was fenced and has restarted",
+    "reaches {node} again, which was fenced and has restarted",
     { causes: { "fence.done": SAME_NODE } },
   ),
   "fence.lied": event(

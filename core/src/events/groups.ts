@@ -77,7 +77,7 @@ export const GROUP_EVENTS = {
   "group.taken-early": event(
     "warn",
     { ...GROUP, by: "text" },
-    "hears that {by} has taken {group} over early, and lets its connections end",
+    "learns that {by} has taken {group} over early, and lets its connections end",
     {
       meaning: "This machine has stood still, or was cut off, for less than `deadtime`.",
       advice: "look for a snapshot, a migration or a fault of the network at that time",
@@ -108,7 +108,7 @@ export const GROUP_EVENTS = {
       stage === "preparing"
         ? `prepares to take ${group} over`
         : `${stage === "offered" ? "offers" : "releases"} ${group} to ${to}`,
-    { meaning: "A step of a planned move begins: `preparing` on the next node, the others on the last." },
+    { meaning: "A step of a switchover begins: `preparing` on the next node, the others on the last." },
   ),
   "group.not-handed-over": event("warn", { ...GROUP, ...WHY }, "cannot hand all of {group} over: {why}"),
   "group.start-failed": event("error", { ...GROUP, "reason?": "text" }, "cannot run {group}[: {reason}]", {

@@ -19,11 +19,11 @@ export const HEARTBEAT_EVENTS = {
   "r1.takeover-done": event("info", {}, "has taken over"),
   "r1.unclaimed-taken": event("warn", {}, "starts the groups that neither node runs"),
   "r1.own-groups-elsewhere": event("info", {}, "leaves its home groups where they run"),
-  "r1.peer-left": event("info", NODE, "hears that {node} has stopped its groups and leaves"),
+  "r1.peer-left": event("info", NODE, "learns that {node} has stopped its groups and leaves"),
   "r1.peer-fenced": event(
     "info",
     { peer: "text", ...NODE, result: "text" },
-    ({ peer, node, result }) => `hears from ${peer} that ${node} is dead: ${FENCED[result] ?? result}`,
+    ({ peer, node, result }) => `learns from ${peer} that ${node} is offline: ${FENCED[result] ?? result}`,
     { meaning: "The peer says how a third node was fenced." },
   ),
   "r1.fenced": event("info", { ...NODE, "reason?": "text" }, "has fenced {node}"),
@@ -71,5 +71,5 @@ export const HEARTBEAT_EVENTS = {
   ),
   "r1.ip-request-refused": event("warn", { peer: "text", ...GROUP }, "does not get {group} back from {peer}"),
   "r1.more-than-two-nodes": event("warn", { nodes: "list" }, "uses a protocol for two nodes with {nodes}"),
-  "r1.reported": event("debug", { peer: "text", held: "json", stable: "json" }, "hears what {peer} runs"),
+  "r1.reported": event("debug", { peer: "text", held: "json", stable: "json" }, "learns what {peer} runs"),
 };

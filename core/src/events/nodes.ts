@@ -37,19 +37,19 @@ export const NODE_EVENTS = {
   "node.unanswering": event(
     "warn",
     { ...NODE, silentMs: "number" },
-    "has not heard {node} for {silentMs}, and gets no answer from its addresses",
+    "has not reached {node} for {silentMs}, and gets no answer from its addresses",
     { meaning: "Its stateless groups are taken over early." },
   ),
   "node.answering": event("warn", { ...NODE, ...WHY }, "takes no group from {node}: {why}", {
     meaning:
-      "A node counts as dead, but still serves. A firewall or a broken link may block only the heartbeats.",
+      "A node counts as offline, but still serves. A firewall or a broken link may block only the heartbeats.",
     advice: "check that UDP port 694 is open on both nodes",
     causes: { "node.changed": { ...SAME_NODE, having: { to: "dead" } } },
   }),
   "node.report-incomplete": event(
     "warn",
     { ...NODE, advice: "text" },
-    "hears {node}, but does not get its whole report",
+    "reaches {node}, but does not get its whole report",
   ),
   "node.unsupported": event("warn", { ...NODE, problem: "text" }, "cannot work with {node}: {problem}"),
   "isolation.judged": event(
@@ -58,7 +58,7 @@ export const NODE_EVENTS = {
     ({ serves, take, why }) =>
       `${!serves ? "must not serve" : take === "yes" ? "may serve" : "keeps its groups and takes no others"}: ${why}`,
     {
-      meaning: "Whether this node may serve while it does not hear others.",
+      meaning: "Whether this node may serve while it does not reach others.",
       state: ["serves", "take"],
       causes: { "node.changed": SOON, "link.changed": SOON, "self.cut-off": SOON, "self.reconnected": SOON },
     },
@@ -110,7 +110,7 @@ export const MACHINE_EVENTS = {
   "node.unreadable": event(
     "warn",
     { node: "text", ...REASON },
-    "gets frames from {node} that it cannot open: {reason}",
+    "gets packets from {node} that it cannot open: {reason}",
     {
       meaning:
         "The two nodes differ in their keys or in `security`. This node takes no group that the other may run, unless it has a majority or has fenced it.",
@@ -139,9 +139,9 @@ function nodeChanged(change: EventFields<typeof NODE_CHANGE>, self: string): str
   if (node === self) return `is ${to}`;
   if (to === "ping") return `reaches ${node}`;
   if (to === "active")
-    return `hears ${node}, which is active${reason === "partition-healed" ? " as before" : ""}`;
-  if (to === "up") return `hears ${node}, which is starting`;
-  if (reason === "stopped" || reason === "restarted") return `hears that ${node} has ${reason}`;
+    return `reaches ${node}, which is active${reason === "partition-healed" ? " as before" : ""}`;
+  if (to === "up") return `reaches ${node}, which is starting`;
+  if (reason === "stopped" || reason === "restarted") return `learns that ${node} has ${reason}`;
   const silence = silentMs === undefined ? "" : ` (${secondsText(silentMs)})`;
-  return `declares ${node} dead: ${reason === "silent" ? "it was not heard for deadtime" : reason}${silence}`;
+  return `declares ${node} offline: ${reason === "silent" ? "it sent no heartbeat for deadtime" : reason}${silence}`;
 }

@@ -1,4 +1,4 @@
-// Events about the cluster record, and about the files that the nodes keep the same.
+// Events about the cluster state, and about the files that the nodes keep the same.
 import { defineEvent as event } from "../ports/events.js";
 import { GROUP, REASON, SOON, WHY } from "./parts.js";
 
@@ -22,26 +22,26 @@ export const RECORD_EVENTS = {
     { by: ["consensus", "merge"], voters: "list", "needsThisNode?": "flag" },
     ({ by, voters }) =>
       by === "consensus"
-        ? `sees that the voters on the cluster record are ${voters.join(" and ")}`
-        : "sees that the cluster record has no voters any more",
-    { meaning: "The voters on the cluster record have changed." },
+        ? `sees that the voters on the cluster state are ${voters.join(" and ")}`
+        : "sees that the cluster state has no voters any more",
+    { meaning: "The voters on the cluster state have changed." },
   ),
   "record.recovered": event(
     "error",
     { without: "list", "advice?": "text" },
-    "lets the cluster record go on without the votes of {without}",
+    "lets the cluster state go on without the votes of {without}",
   ),
   "record.replaced": event(
     "warn",
     { version: "number", by: "text", from: "text", lost: "list", instead: "list", "advice?": "text" },
-    "joins two cluster records (version {version})[; not in force: {lost}][; in force: {instead}]",
+    "joins two cluster states (version {version})[; not in force: {lost}][; in force: {instead}]",
     { meaning: "Two sides have changed a setting differently." },
   ),
-  "record.refused": event("error", { from: "text", ...WHY }, "refuses the cluster record of {from}: {why}"),
+  "record.refused": event("error", { from: "text", ...WHY }, "refuses the cluster state of {from}: {why}"),
   "record.unusable": event(
     "warn",
     { ...WHY, advice: "text" },
-    "cannot use the cluster record on its disk: {why}; {advice}",
+    "cannot use the cluster state on its disk: {why}; {advice}",
   ),
 };
 

@@ -129,7 +129,7 @@ describe("a call", () => {
     );
   });
 
-  it("with unsigned frames has no effect on the cluster, and is counted", async () => {
+  it("with unsigned packets has no effect on the cluster, and is counted", async () => {
     await node.fetch(await requestOf({ frames: [new TextEncoder().encode("junk"), new Uint8Array(32_768)] }));
     expect(events).toContain("frame.refused");
     expect((await node.view())?.nodes.map(({ state }) => state)).toEqual(["up", "init", "init"]);

@@ -37,7 +37,7 @@ export interface FunctionNodeConfig {
   /** Name of the authenticator that signs frames. Default: `classic`. */
   readonly authenticator?: string;
   /**
-   * Makes the node an arbiter, which only votes, and seals its frames with the sealer `sealed` of its plugins. By node: its public keys. These, `nodes`
+   * Makes the node an arbiter, which only votes, and encrypts its packets with the sealer `sealed` of its plugins. By node: its public keys. These, `nodes`
    * and `deadMs` count only until it has heard the cluster. `systole arbiter init` writes such a function.
    */
   readonly arbiterOf?: Readonly<Record<string, readonly string[]>>;

@@ -11,7 +11,7 @@ const FORMAT = "systole-store-";
 const VERSION = 1;
 const NAME = /^[a-z0-9-]+$/;
 const MAX_NAME_LENGTH = 100;
-/** The cluster record holds a configuration file of up to 10 MiB. */
+/** The cluster state holds a configuration file of up to 10 MiB. */
 const MAX_VALUE_BYTES = 32 * 1024 * 1024;
 const MAX_HEADER_BYTES = 128;
 const COPIED_AFTER_MS = 2000;

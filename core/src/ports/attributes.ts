@@ -26,7 +26,7 @@ export interface AttributeChange {
   readonly value?: string;
 }
 
-/** Writes are refused while a peer runs heartbeat, or a Systole that keeps no cluster record. */
+/** Writes are refused while a peer runs heartbeat, or a Systole that keeps no cluster state. */
 export interface Attributes {
   /** What this node knows now. Includes every write of this node that has succeeded. */
   view(): AttributesView;

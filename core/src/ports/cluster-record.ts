@@ -1,4 +1,4 @@
-// The cluster record: settings of operators for the whole cluster, and facts that the cluster must remember. Every node has a copy of the latest
+// The cluster state: settings of operators for the whole cluster, and facts that the cluster must remember. Every node has a copy of the latest
 // version.
 
 export type NodeMode = "online" | "standby" | "maintenance";
@@ -8,7 +8,7 @@ export interface RecordedWish {
   readonly kind: "move" | "ban";
   readonly group: string;
   readonly node: string;
-  /** Of a ban: the copy on the node may run, but is not promoted. Absent: the group does not run there. */
+  /** Of a ban: the replica on the node may run, but is not promoted. Absent: the group does not run there. */
   readonly role?: "promoted";
   /** The request expires this long after it was recorded; each node measures the time itself. Absent: it does not expire. */
   readonly forMs?: number;

@@ -27,7 +27,7 @@ export const ERROR_CODES = [
   "FRAME_TOO_LARGE",
   // The configuration names a network interface or a serial port that this machine does not have. Compare the name with `ip link` and `ls /dev/tty*`.
   "INTERFACE_NOT_FOUND",
-  // A key for sealed frames is missing, damaged, or cannot be written. The message names the file. Run `systole keys new`, or copy the `NODE.pub` of that
+  // A key for encrypted packets is missing, damaged, or cannot be written. The message names the file. Run `systole keys new`, or copy the `NODE.pub` of that
   // node again ([security.md](security.md#key-files)).
   "KEYS_INVALID",
   // A key file or its directory can be read or replaced by others, is a link, or belongs to another user. Run the command in the message. If others could

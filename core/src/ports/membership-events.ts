@@ -11,7 +11,7 @@ export const MEMBERSHIP_EVENTS = {
   "node.late": event(
     "warn",
     { ...NODE, silentMs: "number", warnMs: "number" },
-    "hears {node} after {silentMs}, which is later than warntime",
+    "reaches {node} after {silentMs}, which is later than warntime",
   ),
   "node.suspected": event("info", NODE, "gets no answer from {node}, and asks other nodes to try"),
   "node.name-taken": event(
@@ -25,7 +25,7 @@ export const MEMBERSHIP_EVENTS = {
     "finds that {node} has the same identity as {uuidOf}",
     { meaning: "A machine was copied." },
   ),
-  "node.expelled": event("error", { by: "text" }, "hears from {by} that it was deleted while it was away"),
+  "node.expelled": event("error", { by: "text" }, "learns from {by} that it was deleted while it was away"),
   "nodes.added": event("info", EDIT, "adds {nodes} to the cluster, as {by} has asked"),
   "nodes.deleted": event("info", EDIT, "deletes {nodes} from the cluster, as {by} has asked"),
   "nodes.differ": event(
@@ -42,17 +42,17 @@ export const MEMBERSHIP_EVENTS = {
   "partition.healed": event(
     "warn",
     { ...NODE, silentMs: "number" },
-    "hears {node} again[, after {silentMs}], which was running all the time",
+    "reaches {node} again[, after {silentMs}], which was running all the time",
   ),
   "status.unknown": event(
     "warn",
     { ...NODE, "status?": "text" },
-    "hears that {node} is in an unknown state[ {status}]",
+    "learns that {node} is in an unknown state[ {status}]",
   ),
   "self.late": event("warn", { lateMs: "number" }, "could not work for {lateMs}", {
     meaning: "It does not judge other nodes until it has listened again.",
   }),
-  "self.suspected": event("info", { by: "text" }, "tells {by}, which does not hear it, that it is alive"),
+  "self.suspected": event("info", { by: "text" }, "tells {by}, which does not reach it, that it is alive"),
   "self.doubts": event(
     "info",
     { unanswered: "number" },

@@ -42,7 +42,7 @@ export interface NodeView {
 /** An operator's change to the list of nodes, or to the weight or site of a node. */
 export type NodeRequest =
   | { readonly kind: "add"; readonly nodes: readonly string[] }
-  /** Only nodes that are dead, and only while all other nodes are alive. `isDecided`: the configuration or the cluster record no longer has them, so nothing is checked. */
+  /** Only nodes that are dead, and only while all other nodes are alive. `isDecided`: the configuration or the cluster state no longer has them, so nothing is checked. */
   | { readonly kind: "delete"; readonly nodes: readonly string[]; readonly isDecided?: boolean }
   | { readonly kind: "weight"; readonly node: string; readonly weight: number }
   | { readonly kind: "site"; readonly node: string; readonly site: string };
@@ -107,7 +107,7 @@ export type MembershipInput =
   | { readonly kind: "message.received"; readonly link: string; readonly message: Message }
   /**
    * A medium reports that `node` seems to have disconnected. This is neither proven nor authenticated (see `FrameReceiver.hinted`). It must not
-   * change when the node counts as dead, and a protocol may ignore it.
+   * change when the node counts as offline, and a protocol may ignore it.
    */
   | { readonly kind: "link.hinted"; readonly link: string; readonly node: string }
   /** The resource policy sends a message. */

@@ -212,7 +212,7 @@ export interface FormerOwner {
   readonly withinMs: number;
 }
 
-/** What the rules of an address say about its planned move. */
+/** What the rules of an address say about its switchover. */
 export interface HandoverState {
   readonly silent: boolean;
   /** Of a silent address: the host that answered for it when this host prepared to take it over. */
@@ -224,7 +224,7 @@ export interface HandoverState {
 type AddressPlace = Pick<AddressSpec, "address" | "interface">;
 
 /**
- * Lets two hosts have an address during a planned move while only one of them answers for it. The other one is silent: it answers no question for the
+ * Lets two hosts have an address during a switchover while only one of them answers for it. The other one is silent: it answers no question for the
  * address (ARP, neighbour discovery), announces nothing, and uses the address in no question of its own. Rules that another program deletes
  * are restored. Methods throw `ADDRESS_FAILED` with the reason, or `INTERFACE_NOT_FOUND`.
  */

@@ -39,7 +39,7 @@ export interface Quorum {
   check?(signal: AbortSignal): Promise<string | undefined>;
   /** In a cluster of two nodes `check` asks no other host, so it does not show that the network works. Absent: false. */
   readonly isLocal?: boolean;
-  /** The voters on changes of the cluster record. Of several quorums, the first that has it counts. Absent: this quorum has no voters. */
+  /** The voters on changes of the cluster state. Of several quorums, the first that has it counts. Absent: this quorum has no voters. */
   readonly voting?: Voting;
 }
 

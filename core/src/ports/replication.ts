@@ -127,7 +127,7 @@ export interface ReplicatingAgent extends ResourceAgent {
   /** Prepares the data of a stopped server to be the first copy, or, if `isForced`, the only one that counts from now on. */
   found(resource: ResourceSpec, signal: AbortSignal, isForced?: boolean): Promise<void>;
   /**
-   * Tried in place of `start` while no other copy stands for election, for a former primary that would lose something as a standby. True: it stays
+   * Tried in place of `start` while no other replica stands for election, for a former primary that would lose something as a standby. True: it stays
    * stopped, and is described as a drained standby. `lead` then starts it as the primary, and `start` or a source as a standby.
    */
   keepDormant?(resource: ResourceSpec, signal: AbortSignal): Promise<boolean>;
@@ -172,7 +172,7 @@ export interface ReplicatingAgent extends ResourceAgent {
 }
 
 /**
- * `unknown`: its node is not heard. `waiting`: it does nothing until the reason has gone. `blocked`: it needs an operator. `failed`: its server or a step has
+ * `unknown`: its node is unreachable. `waiting`: it does nothing until the reason has gone. `blocked`: it needs an operator. `failed`: its server or a step has
  * failed, and is tried again. `sealed`: it has promised a new primary to confirm nothing for the former one.
  */
 export type ReplicaState =
@@ -229,7 +229,7 @@ export interface ReplicationView {
   readonly primary?: string;
   /** Why the primary acknowledges no write, as a sentence. */
   readonly outage?: string;
-  /** False: for lack of a third vote or of fencing, a standby takes over only in a planned move. */
+  /** False: for lack of a third vote or of fencing, a standby takes over only in a switchover. */
   readonly hasAutomaticFailover: boolean;
   /** Whether a standby would take over by itself and lose nothing, if the primary's machine failed now. */
   readonly isFailoverSafe: boolean;

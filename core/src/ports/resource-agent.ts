@@ -79,7 +79,7 @@ export type OperationResult =
       readonly promotionAttribute?: string;
       /** Of `status`, in any state: the copies of this resource need `notify`. Absent: they do not. */
       readonly needsNotifications?: boolean;
-      /** With `stopped`: a planned move has left it running without serving its group. A `stop` ends it. */
+      /** With `stopped`: a switchover has left it running without serving its group. A `stop` ends it. */
       readonly idle?: boolean;
       /**
        * Of `status`, unless `running`: who has stopped it on purpose and is still at work, such as `the package manager`. It is started again when
@@ -296,16 +296,16 @@ export interface SetupCapability {
   remarks?(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]>;
 }
 
-/** Starts faster after a failover, and loses no request in a planned move. The contract tests what `supports` declares. */
+/** Starts faster after a failover, and loses no request in a switchover. The contract tests what `supports` declares. */
 export interface HandoverCapability {
   /**
    * Prepares a stopped resource so that it starts quickly later. It may run, but must not serve users, and `status` still returns `stopped`. `stop`
-   * ends this too. A failure is harmless, except that it calls off a planned move to this node. With `idle` the result says that it runs. Only with
+   * ends this too. A failure is harmless, except that it calls off a switchover to this node. With `idle` the result says that it runs. Only with
    * `supports.warm` or `supports.handover`.
    */
   warm?(resource: ResourceSpec, signal: AbortSignal, options?: OperationOptions): Promise<OperationResult>;
   /**
-   * Called after a planned move, when another node gets the new connections. It starts and stops nothing, and its result is ignored.
+   * Called after a switchover, when another node gets the new connections. It starts and stops nothing, and its result is ignored.
    *
    * An address (`supports.announce`) returns when its last connection has ended and every byte is delivered, or when its own time limit is reached.
    * That ends the drain: the `signal` of all services aborts, and resources that no longer serve a group are stopped.
@@ -327,7 +327,7 @@ export interface AddressCapability {
   /**
    * Asks the network, not another node, whether another host serves this resource now: `running` with a `reason` that names the host, or `stopped`
    * when no host answers. Must change nothing and return within seconds. Used before `systole apply` adds an address and, with
-   * `supports.elsewhere`, before a node that has never heard a peer starts the resource. With `supports.probe` it is also asked whenever the
+   * `supports.elsewhere`, before a node that has never reached a peer starts the resource. With `supports.probe` it is also asked whenever the
    * owner's heartbeat is late.
    */
   elsewhere?(

@@ -58,7 +58,7 @@ export interface GroupSpec {
 
 export type Failback = "on" | "off" | "legacy";
 /**
- * What a node does when it hears no peer and has no quorum. `hold`: it keeps its groups and takes over the others, like heartbeat. `release`: it
+ * What a node does when it reaches no peer and has no quorum. `hold`: it keeps its groups and takes over the others, like heartbeat. `release`: it
  * stops all groups. `fence`: it keeps its groups, and fences its peers before it takes over theirs. `freeze`: it keeps its groups and takes over
  * none; this also applies to the smaller side of a partition that still has several nodes.
  */
@@ -86,7 +86,7 @@ export type OperatorRequest =
    */
   | { readonly kind: "move"; readonly group: string; readonly to?: string; readonly forMs?: number }
   /**
-   * Changes the cluster record. Completed when the cluster has reached the state that follows from the change. Names of resources stand for their
+   * Changes the cluster state. Completed when the cluster has reached the state that follows from the change. Names of resources stand for their
    * groups. Only while the view has a `record`.
    */
   | {
@@ -138,7 +138,7 @@ export interface PolicyInit {
   readonly mayBeOutdated?: boolean;
   /** The host answers with `state.saved`. Absent: a state is durable before the outputs that follow it take effect. */
   readonly confirmsSaves?: boolean;
-  /** The voters on the cluster record. Needs `entropy`. Absent: there are no voters. */
+  /** The voters on the cluster state. Needs `entropy`. Absent: there are no voters. */
   readonly voting?: VotingRule;
   /** Secret random bytes in hexadecimal, at least 32, and others at each start. */
   readonly entropy?: string;
@@ -230,7 +230,7 @@ export interface Reconfigured {
   /** Absent: unchanged. */
   readonly failback?: Failback;
   readonly placement?: PlacementRules;
-  /** The text in the cluster record that was applied. Absent: the change does not come from the record. */
+  /** The text in the cluster state that was applied. Absent: the change does not come from the record. */
   readonly agreed?: string;
   /** Resources whose definition changed under the same name, each with the name that the old one has until it has stopped. */
   readonly former: Readonly<Record<string, string>>;
@@ -418,7 +418,7 @@ export interface NodeFailures {
   readonly exhausted: boolean;
 }
 
-/** Whether this node may run groups although it does not hear all peers, and why. */
+/** Whether this node may run groups although it does not reach all peers, and why. */
 export interface IsolationView {
   readonly policy: IsolationPolicy;
   /** The rule that applies, with its name in docs/engine-rules.md. */
@@ -444,17 +444,17 @@ export interface PolicyView {
   readonly fencing?: readonly FenceCaseView[];
   /** Of every node, this one first. Absent: no fence ends in the watchdog. */
   readonly watchdogs?: readonly WatchdogView[];
-  /** Peers that this node hears, and that report that they do not hear it. Absent: none. */
+  /** Peers that this node hears, and that report that they do not reach it. Absent: none. */
   readonly unheardBy?: readonly string[];
   /** Absent: this policy does not judge isolation. */
   readonly isolation?: IsolationView;
-  /** The node that writes the cluster record and, unless `byHome`, places the groups of the whole cluster. Absent: none, or unknown. */
+  /** The node that writes the cluster state and, unless `byHome`, places the groups of the whole cluster. Absent: none, or unknown. */
   readonly coordinator?: string;
   /** Groups run on their home nodes, and move without a coordinator. Absent: false. */
   readonly byHome?: true;
-  /** The cluster record. Absent: this policy has none, or it is suspended. */
+  /** The cluster state. Absent: this policy has none, or it is suspended. */
   readonly record?: ClusterRecord;
-  /** Absent: this policy has no cluster record. */
+  /** Absent: this policy has no cluster state. */
   readonly agreement?: AgreementView;
   /** A record that is not in force, because a peer would not obey it. `why` is a sentence that names the peer. */
   readonly suspended?: { readonly record: ClusterRecord; readonly why: string };
@@ -472,7 +472,7 @@ export interface PlannedAction {
   readonly group?: string;
   /** Ids of the actions that must be completed before this one. */
   readonly after: readonly string[];
-  /** With `stop` and `start`: both are one planned move, in which connections are kept. */
+  /** With `stop` and `start`: both are one switchover, in which connections are kept. */
   readonly handover?: true;
   /** A sentence. */
   readonly why: string;

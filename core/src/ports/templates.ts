@@ -27,8 +27,11 @@ export function filledIn(
   );
   const filled = splitAtCommands(kept).map((part, index) =>
     index % 2 === 0
-      ? part.replaceAll(/\{(\w+)\}/g, (_, name: string) => shown(name))
+      ? part.replaceAll(/\{(\w+)\}(\.?)/g, (_, name: string, stop: string) => withStop(shown(name), stop))
       : advised(part.slice(1, -1).split(/\{\w+\}/), ...namesIn(part).map(wordsOf)),
   );
   return filled.join("");
 }
+
+/** A value from a program may bring its own full stop. */
+const withStop = (value: string, stop: string): string => (value.endsWith(".") ? value : value + stop);

@@ -15,7 +15,7 @@ export interface FrameReceiver {
   failed(error: Error): void;
   /**
    * The medium reports that `node` seems to have disconnected, for example through a broker's last will. This is neither proven nor authenticated, so
-   * the node's link on this medium counts as dead until it is heard again, and nothing else happens.
+   * the node's link on this medium counts as offline until it is reachable again, and nothing else happens.
    */
   hinted?(node: string): void;
   /** The medium has dropped something that was not a valid frame. Counted by `reason`, for example `retained`. */
@@ -95,8 +95,8 @@ export interface Authenticator {
 export const Authenticator: Token<Authenticator> = token<Authenticator>("authenticator", 1);
 
 /**
- * What a node sends and accepts while a cluster changes from signed to sealed frames. `off`: signed frames only. `receive-only`: sends signed frames
- * and accepts both. `permissive`: sends sealed frames and accepts both. `enforce`: sealed frames only.
+ * What a node sends and accepts while a cluster changes from signed to encrypted packets. `off`: signed packets only. `receive-only`: sends signed packets
+ * and accepts both. `permissive`: sends encrypted packets and accepts both. `enforce`: encrypted packets only.
  */
 export type SealMode = "off" | "receive-only" | "permissive" | "enforce";
 
@@ -197,13 +197,13 @@ export interface Sealer {
   /** Everything that sealing and opening change, as JSON, for a host that keeps nothing in memory. Absent: the sealer cannot run in a function. */
   snapshot?(): unknown;
   /**
-   * Goes on from a `snapshot`, or begins anew without one. `keys`: the public keys of each member, as the cluster record has them. Of all that go on
+   * Goes on from a `snapshot`, or begins anew without one. `keys`: the public keys of each member, as the cluster state has them. Of all that go on
    * from one snapshot, the host lets out the frames of only one.
    */
   resume?(snapshot: unknown, keys: Readonly<Record<string, readonly string[]>>): Promise<void>;
 }
 
-/** The first bytes of sealed frames. No frame of heartbeat begins with them. */
+/** The first bytes of encrypted packets. No frame of heartbeat begins with them. */
 export const SEALED_MAGIC: readonly number[] = [0x53, 0x45, 0x41, 0x31];
 
 /** Whether the bytes begin like a sealed frame. */

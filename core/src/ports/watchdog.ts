@@ -4,7 +4,7 @@
 export interface WatchdogRules {
   /** The timeout to ask the device for, in ms. */
   readonly timeoutMs: number;
-  /** The side that has the quorum counts a silent node as fenced after a wait. */
+  /** The side that has the quorum counts an unreachable node as fenced after a wait. */
   readonly byQuorum: boolean;
   /** A fence device has a `mailbox`. */
   readonly byMailbox: boolean;
@@ -37,7 +37,7 @@ export interface Mailbox {
 /** The watchdog of one node, as that node has reported it last. */
 export interface WatchdogView {
   readonly node: string;
-  /** `unknown`: the node was not heard, or has not opened its device yet. `unused`: it does not fence by watchdog. */
+  /** `unknown`: the node was unreachable, or has not opened its device yet. `unused`: it does not fence by watchdog. */
   readonly state: "armed" | "not-armed" | "unknown" | "unused";
   /** Of an armed device. */
   readonly timeoutMs?: number;

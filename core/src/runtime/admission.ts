@@ -1,5 +1,5 @@
 // Limits how many operations of a node begin at the same time, the most urgent first. A node that takes over hundreds of resources must be able to
-// send and receive status messages meanwhile.
+// send and receive heartbeats meanwhile.
 import type { Clock } from "../ports/index.js";
 
 /** A queue that wants to begin its next operation. */

@@ -99,7 +99,7 @@ describe("the time limit that an agent asks for", () => {
     expect(call(0).signal.aborted).toBe(true);
   });
 
-  it("is reported with a start, so that a planned move waits as long for the next node", async () => {
+  it("is reported with a start, so that a switchover waits as long for the next node", async () => {
     Object.assign(operations.resources.get("web")?.agent ?? {}, { timeLimitMs: async () => 5000 });
     operations.run(1, { ...DEFAULT, action: "start" });
     await settled();
@@ -286,7 +286,7 @@ describe("execute", () => {
   });
 });
 
-describe("a planned move", () => {
+describe("a switchover", () => {
   const idle = { ...stopped, idle: true };
   const order = (resource: string, action: "start" | "stop" | "warm" | "drain") =>
     ({ resource, action, timeoutMs: 1000, ...(action === "warm" && { handover: true }) }) as const;

@@ -50,13 +50,13 @@ export interface Performed {
 /** Returns the result that the engine gets. Never rejects. */
 export type Review = (result: OperationResult, operation: Performed) => Promise<OperationResult>;
 
-/** Resolves when this node may prepare the resource for a planned move. The old node serves meanwhile. Never rejects. */
+/** Resolves when this node may prepare the resource for a switchover. The old node serves meanwhile. Never rejects. */
 export type BeforeHandover = (resource: string) => Promise<unknown>;
 
 /** Whether another host answers by TCP at this address of a group, within a moment or `withinMs`. Never rejects. */
 export type AnswersOnPorts = (resource: string, withinMs?: number) => Promise<boolean>;
 
-/** @limit Files: Time for which a planned move waits for a copy of changed files. It goes on, and the copy follows. */
+/** @limit Files: Time for which a switchover waits for a copy of changed files. It goes on, and the copy follows. */
 export const HANDOVER_WAIT_MS = 20_000;
 
 export interface OperationsInit {
@@ -386,7 +386,7 @@ function reasonOf(error: unknown): string {
   return errorText(error);
 }
 
-/** `idle`: the service runs for a planned move of the group. */
+/** `idle`: the service runs for a switchover of the group. */
 type Use = "serves" | "idle";
 
 /** Counts the groups that use the same service. The service runs once on a node, and stops with the last of them. */

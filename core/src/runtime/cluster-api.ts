@@ -58,11 +58,11 @@ export interface Cluster {
   ): Forecaster | undefined;
   /**
    * Applies a configuration with other groups, resources or rules of placement. Unchanged resources keep running. Throws a `SystoleError` with
-   * `details.obstacles` when the change requires a restart of the node; then nothing has changed. `agreed`: the text in the cluster record that is
+   * `details.obstacles` when the change requires a restart of the node; then nothing has changed. `agreed`: the text in the cluster state that is
    * applied.
    */
   reconfigure(model: ClusterModel, plugins: readonly Plugin[], agreed?: string): Promise<void>;
-  /** Calls `listener` whenever the cluster record may have changed. Returns a function that ends that. */
+  /** Calls `listener` whenever the cluster state may have changed. Returns a function that ends that. */
   onRecord(listener: () => void): () => void;
   /** Access to the cluster as for a companion. */
   readonly access: ClusterAccess;

@@ -78,7 +78,7 @@ export function mayRun({ placement }: ClusterModel, group: string, node: string)
 /** A member that only votes. It runs in a function, which each node calls. */
 export interface ArbiterModel {
   readonly name: string;
-  /** Its public key, as the cluster record has it. */
+  /** Its public key, as the cluster state has it. */
   readonly publicKey: string;
   /** A plugin that is among the model's, with the configuration for the link, and the name of the transport that it provides. */
   readonly link: { readonly use: PluginUse; readonly transport: string };
@@ -122,7 +122,7 @@ export interface ClusterModel {
   readonly requests?: Readonly<Record<string, ServiceRequest>>;
   readonly failback: Failback;
   readonly ipfail: boolean;
-  /** What a node does when it hears no peer and has no quorum. Absent: `hold`. */
+  /** What a node does when it reaches no peer and has no quorum. Absent: `hold`. */
   readonly isolation?: IsolationPolicy;
   /** False: stateless groups wait for deadtime too. Absent: they may be taken over early. */
   readonly earlyTakeover?: false;
@@ -149,7 +149,7 @@ export interface ClusterModel {
   readonly providers: {
     readonly membership: string;
     readonly policy: string;
-    /** Absent when only sealed frames are used. */
+    /** Absent when only encrypted packets are used. */
     readonly authenticator?: string;
     /** Absent: frames are signed but not sealed. */
     readonly sealer?: string;

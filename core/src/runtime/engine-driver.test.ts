@@ -20,7 +20,7 @@ const HANDLERS: EffectHandlers = {
   halt: ignore,
 };
 
-describe("a request for a policy without a cluster record", () => {
+describe("a request for a policy without a cluster state", () => {
   it.each<OperatorRequest>([
     { kind: "record", change: { kind: "mode", node: "cluster1", mode: "standby" } },
     { kind: "move", group: "10.0.0.1", to: "cluster1", forMs: 1000 },
@@ -31,7 +31,7 @@ describe("a request for a policy without a cluster record", () => {
     vi.spyOn(engine, "view").mockReturnValue(view);
     const driver = new Driver(engine, clock, HANDLERS);
     const answer = await driver.request(request);
-    expect(answer).toEqual({ ok: false, reason: expect.stringContaining("has no cluster record") });
+    expect(answer).toEqual({ ok: false, reason: expect.stringContaining("has no cluster state") });
   });
 });
 

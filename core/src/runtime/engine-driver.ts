@@ -46,8 +46,8 @@ export interface EffectHandlers {
 /** If a timer is later than this, the machine was busy, and messages that have arrived meanwhile are processed first. */
 const LATE_MS = 20;
 
-/** A policy without a cluster record would not answer such a request. */
-const NOTHING_LASTS = "the policy of this cluster has no cluster record, which would keep this setting";
+/** A policy without a cluster state would not answer such a request. */
+const NOTHING_LASTS = "the policy of this cluster has no cluster state, which would keep this setting";
 
 const LEFT_MEANWHILE =
   "this node has left; `systole record` and `systole status` on another node show whether the request took effect";

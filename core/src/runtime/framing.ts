@@ -31,7 +31,7 @@ import type { ClusterModel } from "./cluster-model.js";
 export type Carrier = Pick<Transport, "medium" | "supports">;
 
 export interface FramingInit {
-  /** Absent: only sealed frames are sent and accepted. */
+  /** Absent: only encrypted packets are sent and accepted. */
   readonly authenticator?: Authenticator | undefined;
   /** Absent: frames are only signed. */
   readonly sealer?: Sealer | undefined;
@@ -240,7 +240,7 @@ type UnsealedMessage =
 const ARMOUR_SHARE = 0.75;
 const ARMOUR_BYTES = 32;
 
-/** Seals messages for each medium, and opens sealed frames. */
+/** Seals messages for each medium, and opens encrypted packets. */
 class Sealing {
   constructor(
     private readonly sealer: Sealer,

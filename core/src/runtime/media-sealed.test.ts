@@ -1,4 +1,4 @@
-// Media with a sealer: the form of sealed frames, whose messages are accepted, and the effect of each mode.
+// Media with a sealer: the form of encrypted packets, whose messages are accepted, and the effect of each mode.
 import { describe, expect, it } from "vitest";
 import {
   SEALED_MAGIC,
@@ -75,7 +75,7 @@ describe("media with a sealer", () => {
     expect([greet(), greet()]).toEqual([1, 2]);
   });
 
-  it("send sealed frames unchanged, as lines on a serial line, and sealed for this node itself on a ping medium", () => {
+  it("send encrypted packets unchanged, as lines on a serial line, and sealed for this node itself on a ping medium", () => {
     const { media, ethernet, serial, ping } = room();
     media.send(said("master"), undefined);
     media.send(said("gateway"), ["gateway"]);
@@ -116,7 +116,7 @@ describe("media with a sealer", () => {
     expect(media.counters().framesRefused).toEqual({ "wrong-node": 1 });
   });
 
-  it("count refused and invalid sealed frames by reason", () => {
+  it("count refused and invalid encrypted packets by reason", () => {
     const { media, ethernet, received } = room();
     ethernet.receiver?.frame(sealedBy(9, netstring("cluster1")), "there");
     ethernet.receiver?.frame(sealedBy(1, "no message"), "there");
@@ -149,7 +149,7 @@ describe("media with a sealer", () => {
     expect(sealer.signed).toEqual(["cluster1"]);
   });
 
-  it("work without an authenticator when only sealed frames count", () => {
+  it("work without an authenticator when only encrypted packets count", () => {
     const { media, ethernet, received } = room("enforce", false);
     media.send(said("master"), undefined);
     expect(ethernet.frames).toHaveLength(1);

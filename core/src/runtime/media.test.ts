@@ -77,7 +77,7 @@ function noise(length: number): string {
 }
 
 describe("while keys are being changed", () => {
-  it("heartbeat accepts the frames of this node, whichever key it uses itself", () => {
+  it("heartbeat accepts the packets of this node, whichever key it uses itself", () => {
     for (const signing of [1, 2]) {
       const { sent } = mediaOf({ authenticator: keys(both, signing) });
       const frame = sent(hello);

@@ -119,7 +119,7 @@ export class Media {
   send(message: Message, links: readonly string[] | undefined, to?: string, whole = false): void {
     if (!this.open) return;
     const type = textField(message, "t");
-    // Calls between daemons would fill a serial line, and status messages would wait behind them.
+    // Calls between daemons would fill a serial line, and heartbeats would wait behind them.
     const isBulk = type === "NS_systole_call";
     const targets = this.transports.filter(
       (transport) =>

@@ -148,7 +148,7 @@ export class CompanionAccess implements ClusterAccess {
       this.log.error("companion.failed", { happening: happening.kind, reason });
   }
 
-  /** The engine has another version of the cluster record. */
+  /** The engine has another version of the cluster state. */
   recordChanged(): void {
     for (const reason of tell(this.recordListeners))
       this.log.error("companion.failed", { happening: "record.changed", reason });

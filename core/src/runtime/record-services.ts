@@ -1,4 +1,4 @@
-// The services through which plugins read and write the cluster record.
+// The services through which plugins read and write the cluster state.
 import {
   type AttributeChange,
   type Attributes,
@@ -35,7 +35,7 @@ function recordChangeOf({ node, lifetime, ...attribute }: AttributeChange): Reco
 
 export function valuesOf(access: RecordAccess): ClusterValues {
   const whyUnavailable = (): string | undefined => {
-    const { by, why = "the policy of this cluster has no cluster record" } = access.view().agreement ?? {};
+    const { by, why = "the policy of this cluster has no cluster state" } = access.view().agreement ?? {};
     return by === "consensus" ? undefined : why;
   };
   return {

@@ -48,7 +48,7 @@ export function predecessorOf(succession: Succession | undefined, clock: Clock):
 }
 
 export const CANNOT_DEPART =
-  "another node could take over meanwhile, so the groups would have to stop: this node is not active, does not hear every living peer, waits for a fence, has a peer that runs heartbeat, or uses the membership swim; see `systole status`";
+  "another node could take over meanwhile, so the groups would have to stop: this node is not active, does not reach every living peer, waits for a fence, has a peer that runs heartbeat, or uses the membership swim; see `systole status`";
 
 export interface Departure {
   /** A node without groups also departs if the next daemon must begin as after a crash. */

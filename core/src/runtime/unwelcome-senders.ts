@@ -6,7 +6,7 @@ import type { ClusterModel } from "./cluster-model.js";
 const REPEAT_MS = 3_600_000;
 /** A sender that was silent for this long is reported again at once. */
 const SILENCE_MS = 120_000;
-/** @limit Messages: Senders of refused frames that the log tells apart. Further ones count as one, because their addresses may be forged. */
+/** @limit Messages: Senders of refused packets that the log tells apart. Further ones count as one, because their addresses may be forged. */
 const MAX_SENDERS = 200;
 
 const OTHER_PORT = "if it belongs to another cluster, give that cluster another port";
@@ -14,8 +14,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   mismatch: `the sender has another key: ${OTHER_PORT}; if it is a node of this cluster, copy the key to it`,
   "unknown-key": `the sender uses a key that this node does not have: ${OTHER_PORT}; if it is a node of this cluster, compare the keys`,
   "not-for-us": `the sender does not have the public key of this node: ${OTHER_PORT}; otherwise copy the key to it`,
-  "not-sealed": `the sender does not seal its frames: ${OTHER_PORT}; otherwise give it the same \`security\``,
-  "not-a-frame": `the sender is another program, or it seals its frames and this node does not: ${OTHER_PORT}`,
+  "not-sealed": `the sender does not encrypt its packets: ${OTHER_PORT}; otherwise give it the same \`security\``,
+  "not-a-frame": `the sender is another program, or it encrypts its packets and this node does not: ${OTHER_PORT}`,
   "message.foreign": `the sender has the key of this cluster and is not a node of it: add it, or give its own cluster another port and key`,
   "node.name-taken": `another machine has the name and the key of this node: rename it, or give its own cluster another port and key`,
 };

@@ -83,21 +83,21 @@ describe("a line of the log in the journal of systemd", () => {
       group: "web",
       owner: "alpha",
       epoch: 3,
-      why: "bravo is dead",
+      why: "bravo is offline",
       cause: "node-dead",
     });
     log.warn("node.changed", { node: "bravo", to: "dead", reason: "silent", silentMs: 1200, none: null });
     await close();
     expect(entries()).toEqual([
       {
-        MESSAGE: "alpha claims web: bravo is dead (group.claimed)",
+        MESSAGE: "alpha claims web: bravo is offline (group.claimed)",
         PRIORITY: "6",
         SYSLOG_IDENTIFIER: "systole",
         SYSTOLE_EVENT: "group.claimed",
         SYSTOLE_GROUP: "web",
         SYSTOLE_OWNER: "alpha",
         SYSTOLE_EPOCH: "3",
-        SYSTOLE_WHY: "bravo is dead",
+        SYSTOLE_WHY: "bravo is offline",
         SYSTOLE_CAUSE: "node-dead",
       },
       expect.objectContaining({ PRIORITY: "4", SYSTOLE_NODE: "bravo", SYSTOLE_SILENT_MS: "1200" }),

@@ -1,4 +1,4 @@
-// Raises the scheduling priority of the daemon's threads, so that it sends and processes status messages in time on a busy machine. Programs that the
+// Raises the scheduling priority of the daemon's threads, so that it sends and processes heartbeats in time on a busy machine. Programs that the
 // daemon starts run with ordinary priority.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { setPriority } from "node:os";

@@ -27,7 +27,7 @@ const PolicyBeforeConsensus = v.looseObject({
   }),
 });
 
-/** A cluster record from before consensus has no `history`, only the `line` of its authors. */
+/** A cluster state from before consensus has no `history`, only the `line` of its authors. */
 function convertRecord(files: Files, directory: string): Promise<void> {
   return convertStored(files, directory, "policy", PolicyBeforeConsensus, (policy) => {
     const { line } = policy.record;

@@ -138,7 +138,7 @@ export async function composeCluster(model: ClusterModel, options: ComposeOption
 type Hooks = Pick<ClusterHandle, "reviews" | "beforeHandovers" | "portProbes">;
 
 const AWAITS_PEERS =
-  "this node is joining, or was removed from its cluster, so it serves nothing until it has heard all its peers; to let it start without them, delete";
+  "this node is joining, or was removed from its cluster, so it serves nothing until it has reached all its peers; to let it start without them, delete";
 
 async function startCluster(
   model: ClusterModel,

@@ -139,7 +139,7 @@ const fileTargets = [
     name: "log-line",
     promise: "one line without control characters, whatever name a peer sends",
     words: ["\u001b[2J", "\r", "\u2028", "\u202e", "\n", "\u0007", '"'],
-    seeds: ["node a is dead", '{"peer":"x","reason":"y z"}'],
+    seeds: ["node a is offline", '{"peer":"x","reason":"y z"}'],
     feed(bytes: Uint8Array): string {
       const text = textOf(bytes);
       const record = { level: 40, time: "", msg: "frame.refused", fields: { from: text, many: [text] } };

@@ -78,7 +78,7 @@ export function replicatedStatus({
     nodes: NODES.flatMap((name) => base.nodes.slice(0, 1).map((node) => ({ ...node, name }))),
     policy: {
       stable: true,
-      why: "every group is where it should be",
+      why: "no change is under way",
       groups: groupsOf(seen, obstructed),
       coordinator: "alpha",
       record: { ...RECORD, ...record } as ClusterRecord,

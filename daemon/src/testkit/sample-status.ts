@@ -70,7 +70,7 @@ export function placedStatus(): ClusterStatus {
       ...policy,
       coordinator: "alpha",
       groups: [
-        { ...site, why: "alpha is not there; bravo is the only node that can run it", resources: [] },
+        { ...site, why: "alpha is offline; bravo is the only node that can run it", resources: [] },
         copy("master", { role: "promoted" }),
         copy("bravo"),
         copy("charlie", { state: "starting", why: "its start takes longer than usual" }),
@@ -108,7 +108,7 @@ export function sampleFencing(): FenceDesk {
         by: "master",
         ok: true,
         how: "off by rack, whose status says so",
-        why: "cluster1 is dead, and may still run its groups",
+        why: "cluster1 is offline, and may still run its groups",
         tookMs: 2300,
         steps: [{ device: "rack", action: "off", ok: true, verified: true, tookMs: 2100 }],
       },

@@ -4,7 +4,7 @@ import { Mailbox } from "./mailbox.js";
 
 export class Peer {
   state: NodeState = "init";
-  reason = "not heard yet";
+  reason = "no heartbeat yet";
   generation = 0;
   heardAtMs: number | undefined;
   readonly mailbox = new Mailbox();
@@ -14,7 +14,7 @@ export class Peer {
     readonly name: string,
     readonly kind: NodeKind,
     links: readonly string[],
-    /** Time without a message after which the peer counts as dead. */
+    /** Time without a message after which the peer counts as offline. */
     private readonly deadMs: number,
   ) {
     this.links = new Map(links.map((link) => [link, { state: "dead", heardAtMs: -Infinity }]));
@@ -43,7 +43,7 @@ export class Peer {
     return silent.map(([name]) => name);
   }
 
-  /** When the peer counts as dead if nothing is heard until then. Infinity: it is dead already, or was never heard. */
+  /** When the peer counts as offline if nothing is heard until then. Infinity: it is dead already, or was never reachable. */
   deathAtMs(): number {
     return this.state === "dead" || this.heardAtMs === undefined ? Infinity : this.heardAtMs + this.deadMs;
   }

@@ -1,4 +1,4 @@
-// Finds out which nodes are alive: each node sends a status message every `keepaliveMs`, and counts as dead when none has arrived for `deadMs`.
+// Finds out which nodes are alive: each node sends a status message every `keepaliveMs`, and counts as offline when none has arrived for `deadMs`.
 // Messages of the resource policy are repeated until they are acknowledged. The protocol does no I/O: the time is an argument, and messages to send
 // are returned.
 import {

@@ -1,4 +1,4 @@
-// The messages between nodes: status messages, and messages of the resource policy with additional header fields.
+// The messages between nodes: heartbeats, and messages of the resource policy with additional header fields.
 import { textField, textMessage, type Message } from "@systole/sdk";
 
 export interface Sender {

@@ -1,4 +1,4 @@
-// The report that each node sends with its status messages: for every group the owner according to this node, and the group's state on this node.
+// The report that each node sends with its heartbeats: for every group the owner according to this node, and the group's state on this node.
 import { textField, type Message } from "@systole/sdk";
 
 /** Names the owner of a group. The highest claim counts, so that all nodes agree as soon as they have exchanged their claims. */
@@ -25,7 +25,7 @@ export interface Report {
 }
 
 export const UNCLAIMED: Claim = { epoch: 0, owner: undefined };
-/** The field of status messages that contains the report. */
+/** The field of heartbeats that contains the report. */
 export const REPORT_FIELD = "template-name";
 const STATES: readonly GroupState[] = ["stopped", "starting", "started", "stopping", "stuck"];
 

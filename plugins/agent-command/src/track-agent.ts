@@ -1,4 +1,4 @@
-// The agent `track`: runs health checks on every node, and reports their result as the promotion score. Groups that are bound to the promoted copy
+// The agent `track`: runs health checks on every node, and reports their result as the promotion score. Groups that are bound to the promoted instance
 // therefore run on the healthiest node, and never move to a node whose checks fail.
 import { existsSync } from "node:fs";
 import {
@@ -161,7 +161,7 @@ export class TrackAgent implements ResourceAgent {
     return this.start(resource, signal);
   }
 
-  /** Checks carry no connections, so a planned move has nothing to prepare or to wait for. */
+  /** Checks carry no connections, so a switchover has nothing to prepare or to wait for. */
   warm(resource: ResourceSpec): Promise<OperationResult> {
     const state = this.parts.states.read(resource);
     if (state === undefined) return Promise.resolve({ ok: true, state: "stopped" });

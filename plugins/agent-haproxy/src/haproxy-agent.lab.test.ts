@@ -199,7 +199,7 @@ describe.runIf(existsSync(BINARY))("HAProxy", () => {
   test.each([
     ["a takeover", () => agent.start(resource, signal)],
     ["a takeover by the next daemon", () => newAgent().start(resource, signal)],
-    ["a planned move", () => agent.warm(resource, signal, { handover: true })],
+    ["a switchover", () => agent.warm(resource, signal, { handover: true })],
   ])("forgets at %s which servers it could not reach as a warm standby", async (_, takeOver) => {
     const { port: backendPort } = backend.address() as AddressInfo;
     await writeFile(config, (await readFile(config, "utf8")).replace(/server one \S+/, "$& check inter 1h"));

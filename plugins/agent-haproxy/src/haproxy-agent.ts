@@ -1,4 +1,4 @@
-// The resource agent for HAProxy: the steps that `ProxyAgent` asks for, and the drain after a planned move. It drains beside a second HAProxy, because a
+// The resource agent for HAProxy: the steps that `ProxyAgent` asks for, and the drain after a switchover. It drains beside a second HAProxy, because a
 // reload closes idle connections even when a request is on its way, and `option idle-close-on-response` cannot be added without editing the operator's files.
 import {
   type Clock,

@@ -309,7 +309,7 @@ export class AddressAgent implements ResourceAgent {
     return result;
   }
 
-  /** In a planned move, the next owner gets the address before the former one removes it. Otherwise there is nothing to prepare. */
+  /** In a switchover, the next owner gets the address before the former one removes it. Otherwise there is nothing to prepare. */
   async #warm(
     resource: ResourceSpec,
     moves: PlannedMoves,
@@ -355,13 +355,11 @@ export class AddressAgent implements ResourceAgent {
     const placement = await this.#place(wanted.value, host, here[0]);
     if (!placement.ok || !placement.link.up) return [];
     if (placement.link.loopback || isOnLoopback)
-      return [
-        `a planned move cuts open connections, because ${isOnLoopback ? ALSO_ON_LOOPBACK : ON_LOOPBACK}`,
-      ];
+      return [`a switchover cuts open connections, because ${isOnLoopback ? ALSO_ON_LOOPBACK : ON_LOOPBACK}`];
     const obstacle = await this.#network.handover?.obstacle(placement.spec);
     return obstacle === undefined
       ? []
-      : [`a planned move cuts open connections, because this node ${obstacle}`];
+      : [`a switchover cuts open connections, because this node ${obstacle}`];
   }
 
   #isOfMachine(held: HeldAddress, { addresses }: HostView): boolean {

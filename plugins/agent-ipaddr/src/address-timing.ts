@@ -17,7 +17,7 @@ export interface AddressConfig {
   /** Whether the next owner of an address ends the connections that clients had to the former one. Default: true. */
   readonly tickle?: boolean;
   /**
-   * After a planned move, open TCP connections go on through the former owner for at most this long. 0: they end with the move. Default: 30 s.
+   * After a switchover, open TCP connections go on through the former owner for at most this long. 0: they end with the move. Default: 30 s.
    */
   readonly drainMs?: number;
   /** The provider of the port `Cloud` that delivers the addresses. Absent: they are announced on the network. */
@@ -28,7 +28,7 @@ const DEFAULT_DEAD_MS = 30_000;
 const SECOND_MS = 1000;
 
 // The daemon ends a drain after 60 s.
-/** @limit Addresses: Longest `drain` of a planned move. */
+/** @limit Addresses: Longest `drain` of a switchover. */
 const MAX_DRAIN_MS = 50_000;
 
 const OBJECT = "must be an object, such as { leaseMs: 1000, deadMs: 3000 }";
@@ -139,7 +139,7 @@ export const ADDRESS_LIMITS = {
   closingMs: 3000,
   /** A drain ends this long before the time limit of its operation. */
   drainMarginMs: 1000,
-  /** The former owner begins its drain when it hears that the next one serves. The next one forwards packets this much longer than `drainMs`. */
+  /** The former owner begins its drain when it learns that the next one serves. The next one forwards packets this much longer than `drainMs`. */
   drainBeginsWithinMs: 15_000,
   /** The lease of a silent address is this much longer than `drainMs`. */
   silentMs: 60_000,

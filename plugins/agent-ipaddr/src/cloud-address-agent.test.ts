@@ -181,7 +181,7 @@ describe("an address in a cloud", () => {
     expect(api.holder).toBe("self");
   });
 
-  describe("in a planned move", () => {
+  describe("in a switchover", () => {
     it("is not prepared while the API is down", async () => {
       const { agent, api } = await node();
       api.reads = "unavailable";

@@ -11,7 +11,7 @@
 // Invariants:
 // 1. Only a node that is serving changes anything in the cloud, and a stop asks the cloud nothing.
 // 2. Trouble with the API stops nothing. A start fails only if the address is known to be elsewhere, and either the cloud refuses, or the former node of
-//    a planned move can go on.
+//    a switchover can go on.
 // 3. A node that has started an address and has had no answer of the API since then reports an obstacle, so that the group leaves for a node that can, if there is one.
 import {
   type AddressSpec,
@@ -40,7 +40,7 @@ export interface CloudAddressInit extends DeliveryInit {
 const CLOUD_LIMITS = {
   /** @limit Addresses: Wait of a start for the cloud. The services start, and the node goes on trying. */
   startMs: 10_000,
-  /** @limit Addresses: Wait of a planned move for the cloud. The group returns, unless the cloud may have begun; then both nodes serve until it answers. */
+  /** @limit Addresses: Wait of a switchover for the cloud. The group returns, unless the cloud may have begun; then both nodes serve until it answers. */
   moveMs: 45_000,
   /** A failure after this time ends that wait. */
   movePatienceMs: 10_000,

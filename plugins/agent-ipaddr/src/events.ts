@@ -15,7 +15,7 @@ export const EVENTS = {
   "address.contested": event(
     "warn",
     { address: "text", interface: "text", mac: "text", claims: "number", answers: "number" },
-    "hears {mac} claim {address}",
+    "reaches {mac} claim {address}",
   ),
   "address.drain-expired": event(
     "warn",
@@ -45,7 +45,7 @@ export const EVENTS = {
   "address.not-handed-over": event(
     "warn",
     { address: "text", interface: "text", error: "text" },
-    "cuts connections to {address} in a planned move: {error}",
+    "cuts connections to {address} in a switchover: {error}",
   ),
   "address.not-tickled": event(
     "warn",

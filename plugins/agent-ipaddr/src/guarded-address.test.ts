@@ -83,7 +83,7 @@ describe("a guarded address", () => {
     expect([(await started).ok, isHeld()]).toEqual([!isCancelled, !isCancelled]);
   });
 
-  it("waits for a guard that is starting before a planned move adds it", async () => {
+  it("waits for a guard that is starting before a switchover adds it", async () => {
     await agent.stop(VIP, signal);
     const handover = new FakeHandover(network);
     handover.ownerMac = "02:00:00:00:00:02";

@@ -31,7 +31,7 @@ export function judgeLink(
 
 /**
  * The cluster's addresses that come before the machine's own one in their IPv4 subnet. The kernel sends from the first address of a subnet.
- * Were that the cluster's, the node's connections would break when it moves, and the next owner would drop the node's status messages.
+ * Were that the cluster's, the node's connections would break when it moves, and the next owner would drop the node's heartbeats.
  */
 export function aheadOfOwnAddresses(
   all: readonly HeldAddress[],

@@ -10,7 +10,7 @@ import { Tickles } from "./tickles.js";
 export class OptionalParts implements Startable {
   /** Without it, other hosts are not asked for an address before it is added. */
   readonly probes: Probes | undefined;
-  /** Without it, a planned move removes the address from one node before the next one adds it. */
+  /** Without it, a switchover removes the address from one node before the next one adds it. */
   readonly moves: PlannedMoves | undefined;
   readonly tickles: Tickles | undefined;
 

@@ -21,7 +21,7 @@ const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 describe.skipIf(!canMakeSegment).each([
   { family: "IPv4", address: "10.77.0.10", resource: "10.77.0.10/24/eth0" },
   { family: "IPv6", address: "fd77::10", resource: "fd77::10/64/eth0" },
-])("a planned move of an $family address", ({ address, resource }) => {
+])("a switchover of an $family address", ({ address, resource }) => {
   const segment = new Segment();
   let nodes: Record<"a" | "b", HostProgram>;
 
@@ -66,7 +66,7 @@ describe.skipIf(!canMakeSegment).each([
 
 const ADDRESS = "10.77.0.10";
 const RESOURCE = `${ADDRESS}/24/eth0`;
-/** The steps of a planned move from `a` to `b`. */
+/** The steps of a switchover from `a` to `b`. */
 const STEPS = [
   ["b", "warm"],
   ["a", "warm"],
@@ -129,7 +129,7 @@ describe.skipIf(!canMakeSegment)("a former owner that is frozen for longer than 
   });
 });
 
-describe.skipIf(!canMakeSegment)("a planned move in which a node crashes", () => {
+describe.skipIf(!canMakeSegment)("a switchover in which a node crashes", () => {
   const segment = new Segment();
   beforeAll(() => segment.build());
   afterAll(() => segment.remove());

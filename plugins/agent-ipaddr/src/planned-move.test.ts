@@ -1,4 +1,4 @@
-// Each step of a planned move on one node. Network, rules and clock are simulated; `planned-move.lab.test.ts` has real ones.
+// Each step of a switchover on one node. Network, rules and clock are simulated; `planned-move.lab.test.ts` has real ones.
 import { defineAgent, type ResourceSpec, SystoleError } from "@systole/sdk";
 import { MemoryPulse, RecordingLogger, VirtualClock } from "@systole/sdk/testkit";
 import { beforeEach, describe, expect, it } from "vitest";
@@ -19,7 +19,7 @@ const idle = { ...stopped, idle: true };
 const running = { ok: true, state: "running" };
 const settled = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
 
-describe("an address in a planned move", () => {
+describe("an address in a switchover", () => {
   let network: RecordingNetwork;
   let handover: FakeHandover;
   let guard: FakeGuard;

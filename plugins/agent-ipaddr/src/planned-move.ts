@@ -1,4 +1,4 @@
-// An address in a planned move. For a while two nodes have it: the next owner before it answers for the address, and the former owner until its open
+// An address in a switchover. For a while two nodes have it: the next owner before it answers for the address, and the former owner until its open
 // connections have ended. A node that has the address and does not answer for it (ARP, neighbour discovery) is silent. Rules of nftables silence it, because
 // `arp_ignore` applies to a whole interface, and a killed daemon would leave it changed.
 //
@@ -79,7 +79,7 @@ export class PlannedMoves {
     return this.isSilent(address) || this.#moves.get(address)?.forwarding !== undefined;
   }
 
-  /** Called for an address that this process has not added: an earlier daemon may have ended in the middle of a planned move. */
+  /** Called for an address that this process has not added: an earlier daemon may have ended in the middle of a switchover. */
   async recover(spec: AddressSpec): Promise<void> {
     const known = this.#moves.get(scopedAddress(spec));
     if (known !== undefined) return void (await known.lastChange);
@@ -205,7 +205,7 @@ export class PlannedMoves {
     });
   }
 
-  /** Logs why a planned move of the address cuts its connections. */
+  /** Logs why a switchover of the address cuts its connections. */
   logObstacle({ address, interface: name }: Pick<AddressSpec, "address" | "interface">, error: string): void {
     reportTo(this.#init.log)("address.not-handed-over", { address, interface: name, error });
   }

@@ -29,7 +29,7 @@ async function send({ contestedFrom = 9, hasRules = false, fails = false }) {
 
 it.each([
   ["sends four rounds", {}, { isDone: true, rounds: [0, 1, 2, 3], events: ["forgotten", "address.tickled"] }],
-  ["holds back in a planned move", { hasRules: true }, { isDone: false, rounds: [], events: [] }],
+  ["holds back in a switchover", { hasRules: true }, { isDone: false, rounds: [], events: [] }],
   ["stops when another host claims the address", { contestedFrom: 1 }, { isDone: false, rounds: [0] }],
   [
     "gives up without permission",

@@ -53,7 +53,7 @@ describe.runIf(mayUseNginx)("a stop with drain", () => {
     expect(await nginxOf(fixture.site.directory)).toEqual([]);
   });
 
-  test("does not drain again after a planned move", async () => {
+  test("does not drain again after a switchover", async () => {
     const download = await slowDownload(2000);
     expect(await handOver()).toEqual(stopped);
     expect(await stop({ drain: "50s" })).toEqual(stopped);
@@ -132,7 +132,7 @@ async function ask(socket: Socket): Promise<Socket> {
   return socket;
 }
 
-describe.runIf(mayUseNginx)("the drain of a planned move", () => {
+describe.runIf(mayUseNginx)("the drain of a switchover", () => {
   const keptConnection = (): Promise<Socket> => ask(connect(fixture.site.port, "127.0.0.1"));
 
   test("closes kept connections when none is busy any more, and goes on accepting", async () => {

@@ -136,7 +136,7 @@ describe.runIf(mayUseNginx)("warm", () => {
   });
 });
 
-describe.runIf(mayUseNginx)("a planned move", () => {
+describe.runIf(mayUseNginx)("a switchover", () => {
   test("starts nginx before the group, which then takes it over without a new process", async () => {
     expect(await handOver()).toEqual(stopped);
     await workersOf(fixture.site.directory);

@@ -1,4 +1,4 @@
-// The resource agent for nginx: the steps that `ProxyAgent` asks for, its checks by HTTP, and the drains of a stop and of a planned move. It drains by
+// The resource agent for nginx: the steps that `ProxyAgent` asks for, its checks by HTTP, and the drains of a stop and of a switchover. It drains by
 // renewing the workers, because nginx's own graceful end closes its sockets first, and would refuse users meanwhile.
 import {
   Clock,
@@ -141,7 +141,7 @@ export class NginxAgent extends ProxyAgent<Located, Survey> {
 
   protected async end(located: Located, isUrgent: boolean, signal: AbortSignal): Outcome {
     const { site, parameters } = located;
-    // After a planned move the drain is over already.
+    // After a switchover the drain is over already.
     const found = parameters.drainMs > 0 && !(await this.isIdle(located)) ? await survey(site) : undefined;
     if (found?.state === "running") {
       if (isUrgent) this.#skipDrain("the stop is urgent");

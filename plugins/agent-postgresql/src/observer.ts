@@ -1,4 +1,4 @@
-// Finds out the state of the copy on this machine.
+// Finds out the state of the replica on this machine.
 import { join } from "node:path";
 import { type CopyState, errorText, timeLimit } from "@systole/sdk";
 import { confirmersIn } from "./auto-conf.js";

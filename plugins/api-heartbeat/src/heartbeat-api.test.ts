@@ -45,7 +45,7 @@ it("answers a casual client, with nodes in the order of the configuration", asyn
   client?.close();
 });
 
-it("reports its own links as dead if it does not hear itself over them, as heartbeat does", async () => {
+it("reports its own links as dead if it does not reach itself over them, as heartbeat does", async () => {
   for (const [heardOver, state] of [
     [[], "dead"],
     [["eth0"], "up"],

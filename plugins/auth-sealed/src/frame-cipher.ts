@@ -1,4 +1,4 @@
-// Encrypts and decrypts sealed frames. Each frame is encrypted with a random content key. For each receiver, the frame has a slot that
+// Encrypts and decrypts encrypted packets. Each frame is encrypted with a random content key. For each receiver, the frame has a slot that
 // contains this key, encrypted for the receiver. Only the two nodes of a slot can create it, and it authenticates the whole frame, so that
 // one receiver cannot send frames in the sender's name to another.
 //

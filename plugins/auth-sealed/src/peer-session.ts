@@ -172,11 +172,11 @@ export class PeerRecord {
   readonly session = new PeerSession();
   /** The mode that the peer reports in its frames. */
   mode: SealMode | undefined;
-  /** Nodes whose keys are revoked here, and for which the peer still seals frames. */
+  /** Nodes whose keys are revoked here, and for which the peer still encrypts packets. */
   trusts: readonly string[] = [];
   signedAtMs = NEVER;
   sealedAtMs = NEVER;
-  /** When the peer's last greeting arrived. A greeting shows that the peer can answer sealed frames, however it sends its messages. */
+  /** When the peer's last greeting arrived. A greeting shows that the peer can answer encrypted packets, however it sends its messages. */
   greetedAtMs = NEVER;
   /** The run of the last frame, and when a frame came from another run than the one before. */
   #epoch: Uint8Array = new Uint8Array();
@@ -284,18 +284,18 @@ export async function obstacleTo(mode: SealMode, change: ModeChange): Promise<st
   if (mode === "enforce") {
     const signing = present.filter(([, record]) => record.speaks(nowMs) === "signed").map(([node]) => node);
     if (signing.length > 0)
-      return `${signing.join(", ")} still sends signed frames, which this node would refuse; set permissive there first`;
+      return `${signing.join(", ")} still sends signed packets, which this node would refuse; set permissive there first`;
   }
   const silent = await notAnswering(present, change);
   if (silent.length === 0) return undefined;
-  return `${silent.join(", ")} does not answer sealed frames; copy this node's public key there and set receive-only there first`;
+  return `${silent.join(", ")} does not answer encrypted packets; copy this node's public key there and set receive-only there first`;
 }
 
 function notBelieving(present: readonly (readonly [string, PeerRecord])[]): string | undefined {
   const strict = present.filter(([, { mode }]) => mode === "enforce").map(([node]) => node);
   return strict.length === 0
     ? undefined
-    : `${strict.join(", ")} accepts only sealed frames; set permissive there first`;
+    : `${strict.join(", ")} accepts only encrypted packets; set permissive there first`;
 }
 
 function stillSealing(
@@ -305,7 +305,7 @@ function stillSealing(
   const sealing = present.filter(([, record]) => record.speaks(nowMs) === "sealed").map(([node]) => node);
   return sealing.length === 0
     ? undefined
-    : `${sealing.join(", ")} sends sealed frames, which this node could no longer open; set receive-only there first`;
+    : `${sealing.join(", ")} sends encrypted packets, which this node could no longer open; set receive-only there first`;
 }
 
 /** The nodes that have not answered a sealed frame within `ANSWER_MS`. */

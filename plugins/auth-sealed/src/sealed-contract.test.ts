@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { SealedFrames } from "./sealed-frames.js";
 import { SealedCluster } from "./testing/sealed-cluster.js";
 
-test("sealed frames fulfil the contract of sealers", async () => {
+test("encrypted packets fulfil the contract of sealers", async () => {
   const clusters: SealedCluster[] = [];
   const prepared = async (): Promise<SealedCluster> => {
     const cluster = new SealedCluster();

@@ -90,7 +90,7 @@ describe("two nodes with each other's keys", () => {
     expect(frame.length - 300).toBeLessThanOrEqual(cluster.node("master").overheadBytes);
   });
 
-  it("report whether the other one sends sealed or signed frames", () => {
+  it("report whether the other one sends sealed or signed packets", () => {
     const { own, peers, mode } = cluster.node("master").keys();
     expect(mode).toBe("permissive");
     expect(own).toMatchObject({ node: "master", step: "steady", waitsFor: [] });

@@ -1,4 +1,4 @@
-// The sealer of a node: seals its frames, opens each frame of its peers once, and carries out the requests of `systole keys`.
+// The sealer of a node: encrypts its packets, opens each frame of its peers once, and carries out the requests of `systole keys`.
 import { randomBytes } from "node:crypto";
 import {
   type Clock,

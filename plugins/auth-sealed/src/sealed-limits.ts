@@ -1,4 +1,4 @@
-// The limits of sealed frames.
+// The limits of encrypted packets.
 
 /** How many later frames of the same sender may arrive before a frame that is still accepted. A multiple of 32. */
 export const REPLAY_WINDOW = 4096;

@@ -111,7 +111,7 @@ export function measure(
   { owner, observer }: { readonly owner: string; readonly observer: string },
 ): Pick<Measured, "fault" | "back" | "takenOverBy"> {
   const nodeAt = (ms: number): string | undefined => history.findLast(({ sinceMs }) => sinceMs <= ms)?.node;
-  // In a planned move the observer has the address before and after it serves. Only its own client reaches it then, and no user does.
+  // In a switchover the observer has the address before and after it serves. Only its own client reaches it then, and no user does.
   const counted = attempts
     .filter(
       ({ ok, isLocal, sentMs }) =>

@@ -47,7 +47,7 @@ describe("the explanation of a dead node", () => {
     const text = told(journals, ["bravo"], { name: "web" });
     // The order of the steps, without their exact words.
     expect(text).toMatch(
-      /last time[^]*declares alpha dead[^]*as fenced[^]*claims web[^]*has started web[^]*not served for/,
+      /last time[^]*declares alpha offline[^]*as fenced[^]*claims web[^]*has started web[^]*not served for/,
     );
     await golden("fenced", text);
     await golden("fenced-node", told(journals, ["bravo"], { name: "alpha" }));
@@ -125,15 +125,17 @@ it("with placement rules, the explanation of each group shows the failures and g
   cluster.run(2600);
   const db = told(journals, ["charlie"], { name: "db" });
   expect(db).toMatch(
-    /charlie declares alpha dead[^]*charlie claims db: alpha was lost; charlie has the highest[^]*has started store/,
+    /charlie declares alpha offline[^]*charlie claims db: alpha was lost; charlie has the highest[^]*has started store/,
   );
   await golden("placed-db", db);
   const web = told(journals, ["charlie", "delta", "echo"], { name: "web" });
   expect(web).toMatch(
-    /declares alpha dead[^]*stops web: it starts only after db[^]*stopped nginx[^]*started nginx/,
+    /declares alpha offline[^]*stops web: it starts only after db[^]*stopped nginx[^]*started nginx/,
   );
   await golden("placed-web", web);
-  expect(told(journals, ["echo"], { name: "copy" })).toMatch(/declares alpha dead[^]*echo has started copy/);
+  expect(told(journals, ["echo"], { name: "copy" })).toMatch(
+    /declares alpha offline[^]*echo has started copy/,
+  );
   const metrics = told(journals, ["echo"], { name: "metrics" });
   expect(metrics).toContain("metrics is started on charlie, delta, echo; not on alpha, bravo\n");
   expect(metrics).not.toContain("not served");
@@ -196,7 +198,7 @@ it("the explanation of a promotable group gives the reason why a copy was promot
   cluster.kill("alpha", true);
   cluster.run(3000);
   expect(told(journals, ["bravo"], { name: "metrics" })).toMatch(
-    /^metrics is promoted on bravo, started on charlie; not on alpha\n[^]*declares alpha dead[^]*has metrics promoted on bravo: alpha was lost[^]*bravo has promoted exporter/,
+    /^metrics is promoted on bravo, started on charlie; not on alpha\n[^]*declares alpha offline[^]*has metrics promoted on bravo: alpha was lost[^]*bravo has promoted exporter/,
   );
 });
 

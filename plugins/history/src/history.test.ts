@@ -116,7 +116,7 @@ describe("the history", () => {
     expect(one.read(1000, { from: 103 }).groups).toMatchObject([{ unservedMs: 3000 }]);
   });
 
-  it("calls a planned move no failover because one node does not hear the new owner", () => {
+  it("calls a switchover no failover because one node does not reach the new owner", () => {
     const one = cluster();
     one.see(NODES, 0, { groups: { web: "bravo" } });
     one.see(NODES, 100, { groups: { web: undefined } });
@@ -124,7 +124,12 @@ describe("the history", () => {
     one.lose(["bravo"], 105.6, ["alpha"]);
     one.see(NODES, 150, { groups: { web: "alpha" } });
     one.lose(["alpha"], 190, ["bravo"]);
-    const unheard = { owner: "bravo", state: "stopped", cause: "node-lost", why: "bravo is dead" } as const;
+    const unheard = {
+      owner: "bravo",
+      state: "stopped",
+      cause: "node-lost",
+      why: "bravo is offline",
+    } as const;
     one.see(["alpha"], 200, { groups: { web: unheard }, dead: ["bravo"] });
     one.see(["bravo", "charlie"], 200, { groups: { web: "bravo" } });
     expect(one.read(300).marks.map(({ kind }) => kind)).toEqual(["move", "move"]);
@@ -181,7 +186,7 @@ describe("the history", () => {
     one.see(NODES, 166, { groups: { web: "alpha" } });
     expect(one.told(1000)).toEqual([
       expect.stringMatching(
-        /^outage: the nodes did not hear each other: web stayed on alpha; .*served by several nodes for 60 s/,
+        /^outage: the nodes did not reach each other: web stayed on alpha; .*served by several nodes for 60 s/,
       ),
     ]);
   });

@@ -9,7 +9,7 @@ import type { Job } from "./node-history.js";
 const TOGETHER = { afterMs: 2000, withinMs: 120_000 } as const;
 
 export interface Mark extends Period {
-  /** `outage`: a failure after which no group has moved. `move`: a planned move or restart. */
+  /** `outage`: a failure after which no group has moved. `move`: a switchover or restart. */
   readonly kind: "failover" | "outage" | "move" | "update" | "drill";
   /** Of an update or a drill; see `Job`. */
   readonly result?: string;
@@ -68,7 +68,7 @@ function isDuring({ fromMs }: Mark, job: Job, period: Period): boolean {
 
 function markOf(changes: readonly Change[]): Mark {
   const fault = changes.some(({ twiceMs }) => twiceMs > 0)
-    ? "the nodes did not hear each other"
+    ? "the nodes did not reach each other"
     : faultsIn(changes);
   const isFailure =
     fault !== undefined || changes.some(({ from, to }) => from.length === 0 || to.length === 0);

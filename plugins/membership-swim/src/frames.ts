@@ -64,7 +64,7 @@ export interface ReceivedFrame extends Envelope {
 
 /** Prefix for the field names of a relayed message, which keeps them apart from the fields of the envelope. */
 const INSIDE = "b.";
-/** Contents that are sent as messages of type `status`, which the rest of the daemon takes for status messages. */
+/** Contents that are sent as messages of type `status`, which the rest of the daemon takes for heartbeats. */
 const STATUS_KINDS: ReadonlySet<ContentKind> = new Set(["ping", "ack"]);
 
 export function writeFrame(envelope: Envelope, content: Content, rumours: string): Message {

@@ -57,7 +57,7 @@ export class SharedData {
     if (content.kind === "gone" && from === member.name) this.skipLost(member, content.number ?? 0, nowMs);
   }
 
-  /** Delivers the node's published fields to the policy again. Called for each sign of life, as the policy expects status messages. */
+  /** Delivers the node's published fields to the policy again. Called for each sign of life, as the policy expects heartbeats. */
   deliverPublished(member: Member): void {
     if (member.published === undefined || !member.isLive()) return;
     const { name, state } = member;

@@ -1,4 +1,4 @@
-// The port `AddressHandover` on Linux: keeps an address silent on one of two hosts that have it during a planned move, and forwards older connections.
+// The port `AddressHandover` on Linux: keeps an address silent on one of two hosts that have it during a switchover, and forwards older connections.
 import {
   type AddressHandover,
   errorText,

@@ -16,7 +16,7 @@ const all = (count: number, change: Omit<Change, "address">): Change[] =>
   addresses(count).map((address) => ({ address, ...change }));
 const none = (): [] => [];
 
-describe("the rules of addresses in a planned move", () => {
+describe("the rules of addresses in a switchover", () => {
   it("are as many for a thousand addresses as for two", () => {
     const statements = (count: number): number =>
       planChanges([], all(count, { silence, forwarding })).rules("lasting", none).split(";").length;

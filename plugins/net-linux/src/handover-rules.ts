@@ -1,4 +1,4 @@
-// The nftables rules of addresses that two hosts have during a planned move: a table that keeps one host silent, and a table that forwards packets of
+// The nftables rules of addresses that two hosts have during a switchover: a table that keeps one host silent, and a table that forwards packets of
 // older TCP connections from the new owner to the former one. Addresses that move together share their tables, as elements of sets. Every statement
 // ends with a semicolon, so that rules can be joined into one line.
 import { randomBytes } from "node:crypto";

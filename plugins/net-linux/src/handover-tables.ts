@@ -1,4 +1,4 @@
-// Keeps the nftables tables of planned moves in the kernel, also through a reload of the firewall. Changes that arrive together are one transaction.
+// Keeps the nftables tables of switchovers in the kernel, also through a reload of the firewall. Changes that arrive together are one transaction.
 // Each table has two copies with the same rules:
 //
 // | copy    | survives                   | goes with       | is then made again           |
@@ -173,7 +173,7 @@ export class HandoverTables {
     );
     reportTo(this.#log)("address.rules-restored", {
       addresses,
-      why: "another program has deleted them during a planned move, as a reload of the firewall does",
+      why: "another program has deleted them during a switchover, as a reload of the firewall does",
     });
     return true;
   }

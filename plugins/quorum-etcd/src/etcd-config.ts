@@ -70,7 +70,7 @@ export const EtcdConfig = v.pipe(
         ),
       ),
     ),
-    /** Makes etcd the only voter on the cluster record. The record is encrypted with `secret`, which must be the same on all nodes. */
+    /** Makes etcd the only voter on the cluster state. The record is encrypted with `secret`, which must be the same on all nodes. */
     onlyVoter: v.optional(
       v.strictObject(
         { secret: v.strictObject({ file: File }, "must say where the secret is: { file: /absolute/path }") },

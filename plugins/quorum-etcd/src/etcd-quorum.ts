@@ -18,7 +18,7 @@ import { type EtcdConfig, LEAST_ATTEMPTS, RELEASE_MS } from "./etcd-config.js";
 /** A connection to etcd. */
 export interface EtcdConnection {
   readonly ask: AskEtcd;
-  /** Encrypts the cluster record. Undefined without `onlyVoter`. */
+  /** Encrypts the cluster state. Undefined without `onlyVoter`. */
   readonly secret: Uint8Array | undefined;
   close(): void;
 }

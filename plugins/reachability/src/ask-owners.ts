@@ -75,6 +75,6 @@ export async function whyNotListening(
 
 function warningOf(group: string, verdict: Verdict | undefined): string | undefined {
   return verdict?.state === "unreachable"
-    ? `warning: clients may not reach ${group}: ${verdict.reason}; ${verdict.advice}.`
+    ? `warning: clients may not reach ${group}, because ${verdict.reason}. ${verdict.advice}`
     : undefined;
 }

@@ -1,4 +1,4 @@
-// Lets peers ask the address of each group as a client would, and takes a planned move back after which they get no answer.
+// Lets peers ask the address of each group as a client would, and takes a switchover back after which they get no answer.
 import { definePlugin } from "@systole/sdk";
 import { PeerService, Settings, Task } from "@systole/sdk/daemon";
 import { settings } from "./settings.js";

@@ -131,7 +131,7 @@ async function goBack(
   { machine, handle, log }: DaemonContext,
 ): Promise<Answer> {
   const why = losses
-    .map(({ group, next, verdict }) => `${group} was not reachable on ${next}: ${verdict.reason}`)
+    .map(({ group, next, verdict }) => `${group} was not reachable on ${next} (${verdict.reason})`)
     .join("; ");
   for (const { group, next, owner, verdict } of losses)
     logEvent(
@@ -166,6 +166,6 @@ async function goBack(
   return {
     ok: false,
     changed: false,
-    reason: `the move was taken back, because ${why}; ${losses[0]?.verdict.advice}`,
+    reason: `the move was taken back, because ${why}. ${losses[0]?.verdict.advice}`,
   };
 }

@@ -6,7 +6,7 @@ import type { DaemonContext } from "@systole/daemon/internal";
 import { knownPortsOf } from "./known-ports.js";
 import { NOT_REACHED, type Verdict } from "./verdict.js";
 
-/** Longer than a planned move takes to go back. The network of a cloud may take its time to follow an address. */
+/** Longer than a switchover takes to go back. The network of a cloud may take its time to follow an address. */
 const AFTER_MS = { usual: 10_000, inCloud: 60_000 } as const;
 
 export class MovingOn {
@@ -27,7 +27,7 @@ export class MovingOn {
       return;
     this.reasons.set(
       group,
-      `${NOT_REACHED}: ${reason}; when that is mended, run ${advised`systole cleanup ${group}`}`,
+      `${NOT_REACHED} (${reason}), which counts until ${advised`systole cleanup ${group}`}`,
     );
     this.publish();
   }

@@ -1,4 +1,4 @@
-// Probes the known ports of a group on other nodes: on an owner that is not heard, and on the warm standby before it is needed.
+// Probes the known ports of a group on other nodes: on an owner that is unreachable, and on the warm standby before it is needed.
 import { specOf } from "@systole/core";
 import type { GroupView } from "@systole/core/ports";
 import * as v from "valibot";

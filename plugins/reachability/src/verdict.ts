@@ -77,8 +77,8 @@ export function targetsOf({ addresses, listeners }: Pick<Observation, "addresses
   });
 }
 
-const SAME_FILES = "give the service the same configuration on all nodes (docs/sync.md)";
-const SWITCH_OFF = "if only the nodes are kept out, switch `reachability` off (docs/reachability.md)";
+const SAME_FILES = "Run `systole diff`, and give the service the same configuration on all nodes.";
+const SWITCH_OFF = "If only the other nodes are kept out, set `reachability: off`.";
 
 /** Says where the services listen, if that is on none of the addresses. */
 function listensElsewhere({
@@ -106,7 +106,7 @@ export function verdictOf(seen: Observation): Verdict {
   if (elsewhere !== undefined)
     return unreachable(
       elsewhere,
-      `let it listen on all addresses, or restart it if its files name the address already, and ${SAME_FILES}`,
+      "Let it listen on all addresses. If its files do that already, restart it with `systole restart`.",
     );
   const before = listeners === undefined ? [] : (former?.ports ?? []);
   if (before.length > 0 && !before.some((port) => ports.includes(port))) {
@@ -121,18 +121,17 @@ export function verdictOf(seen: Observation): Verdict {
   if (failed === undefined) return { state: states.includes("reached") ? "reached" : "unknown", ports };
   const { peer, target, isAbsent } = failed;
   const inCloud = seen.isInCloud
-    ? `check at the provider that ${target.address} is assigned to ${node}, and that the security groups or firewalls there and on ${node} let it pass (docs/guides/clouds.md); ${SWITCH_OFF}`
+    ? `Check that the provider has assigned ${target.address} to ${node}, and that its firewalls let it pass. ${SWITCH_OFF}`
     : undefined;
   return isAbsent
     ? unreachable(
         `${peer} finds no host with the address ${target.address}`,
         inCloud ??
-          `the network probably lets ${node} use only its own address, as clouds and port security do (docs/guides/clouds.md)`,
+          `Let the network pass the VIP to ${node}. Clouds and port security block it by default (docs/guides/clouds.md).`,
       )
     : unreachable(
         `${peer} gets no connection to ${target.address} on port ${target.ports.join(", ")}`,
-        inCloud ??
-          `open the firewall of ${node}, or let the network pass that address (docs/guides/clouds.md); ${SWITCH_OFF}`,
+        inCloud ?? `Open that port in the firewall of ${node}. ${SWITCH_OFF}`,
       );
 }
 

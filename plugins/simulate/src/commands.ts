@@ -14,7 +14,7 @@ import { SIMULATE_DEFAULTS, type Deed, type Step, SIMULATE_LIMITS } from "./step
 const AFTER_HELP = `
 Examples:
   systole simulate --kill master             show what happens when the daemon on master dies
-  systole simulate --cut master,cluster1     show what happens when two nodes do not hear each other
+  systole simulate --cut master,cluster1     show what happens when two nodes do not reach each other
   systole simulate --isolate master --kill master@60
   systole simulate --lives 1000              simulate random faults: double owners, and the longest outage
   systole simulate --hours 1000 --json

@@ -1,4 +1,4 @@
-// Tests that a cluster with sealed frames can be simulated on one of its nodes.
+// Tests that a cluster with encrypted packets can be simulated on one of its nodes.
 import { join } from "node:path";
 import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { KeyDirectory } from "@systole/sdk/internal/key-directory";

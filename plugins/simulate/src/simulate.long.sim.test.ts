@@ -197,7 +197,7 @@ groups: { web: { resources: [192.0.2.99/24/eth0], prefer: [master, node2], failb
     expect([servedBy.toSorted(), twiceMs > 0]).toEqual([servers.toSorted(), isTwice]);
   });
 
-  it("fences a silent node before its groups start elsewhere", async () => {
+  it("fences an unreachable node before its groups start elsewhere", async () => {
     const { out } = await simulated({ "systole.yaml": FENCING }, { steps: ["freeze master"] });
     expect(out).toContain("assumed: meatware: simulated as one switch that works");
     expect(out.indexOf("counts master as fenced")).toBeGreaterThan(0);

@@ -22,7 +22,7 @@ type List = (node: string, unless?: string) => Promise<NodeAnswer<InferOutput<ty
 const ASK_EVERY_MS = 250;
 
 /**
- * Makes a planned move wait for the automatic copy that is due, while the old node still serves. It waits before an operator's request, and before
+ * Makes a switchover wait for the automatic copy that is due, while the old node still serves. It waits before an operator's request, and before
  * this node prepares a handover, which a failback or `apply` may have begun. A copy that fails holds nothing up, but commands warn of it.
  */
 export class DueCopies {

@@ -1,4 +1,4 @@
-// Finds the files of services that differ between the nodes, for commands. It compares digests, so it needs neither `sync` nor sealed frames.
+// Finds the files of services that differ between the nodes, for commands. It compares digests, so it needs neither `sync` nor encrypted packets.
 import { resolve } from "node:path";
 import { didYouMean } from "@systole/sdk";
 import type { GenericSchema } from "valibot";

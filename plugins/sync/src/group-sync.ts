@@ -192,7 +192,7 @@ export class GroupSync {
   private expectSealed(): void {
     if (!this.init.isSealed())
       throw fileRefusal(
-        `files are only copied over sealed frames, and ${this.init.self} is not in the mode enforce; ${SEAL_ADVICE}`,
+        `files are only copied over encrypted packets, and ${this.init.self} is not in the mode enforce; ${SEAL_ADVICE}`,
       );
     const distrust = this.init.distrust();
     if (distrust !== undefined) throw fileRefusal(`${this.init.self} copies no files. ${distrust}`);

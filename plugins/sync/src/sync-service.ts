@@ -217,7 +217,7 @@ class SyncTask implements DaemonTask {
       unproven === undefined
         ? `${advised`systole sync ${group} --from NODE`} copies that node's files to the others`
         : `${unproven}, or copy them as they are with ${advised`systole sync ${group}`}`;
-    return [newAlert("files-differ", [group], { files: `the files of ${group}`, paths, group, remedy })];
+    return [newAlert("files-differ", [group], { files: `the files of ${group}`, paths, remedy })];
   }
 
   private async syncOf(group: string): Promise<GroupSync> {

@@ -385,7 +385,7 @@ describe("`sync` in systole.yaml", () => {
     return problems.map(({ message }) => message);
   }
 
-  it("as docs/sync.md shows it needs only sealed frames", () => {
+  it("as docs/sync.md shows it needs only encrypted packets", () => {
     const page = fs.readFileSync(new URL("../../../docs/sync.md", import.meta.url), "utf8");
     expect(problemsOf(/```yaml\n([^`]*)/.exec(page)?.[1] ?? "")).toEqual([
       expect.stringContaining("systole keys seal"),

@@ -109,7 +109,7 @@ function transportTo(url: string, self = "alpha"): HttpTransport {
   });
 }
 
-/** Sends a frame every 10 ms. Like the status messages of a real node, these frames cause the calls that fetch frames. */
+/** Sends a frame every 10 ms. Like the heartbeats of a real node, these frames cause the calls that fetch frames. */
 class SendingTransport extends HttpTransport {
   private timer: ReturnType<typeof setInterval> | undefined;
 

@@ -230,7 +230,7 @@ type Incoming =
   | { readonly kind: "will"; readonly node: string }
   | { readonly kind: "refused"; readonly node: string; readonly reason: Refusal };
 
-/** The reasons under which refused frames are counted. */
+/** The reasons under which refused packets are counted. */
 type Refusal = "retained" | "oversized" | "foreign-topic";
 
 export function classifyMessage({ topic, payload, retained }: BrokerMessage, topics: Topics): Incoming {

@@ -61,7 +61,7 @@ it("a frame that is replayed from another address does not redirect the frames f
   expect(nodes.addresses(FORGOTTEN_AFTER_MS - 1)).toEqual(["192.0.2.4"]);
 });
 
-it("a silent node's address is forgotten, and the number of addresses is limited", () => {
+it("an unreachable node's address is forgotten, and the number of addresses is limited", () => {
   const nodes = nodesFor(MEDIA);
   nodes.heard("delta", "192.0.2.4:1", 0);
   expect(nodes.addresses(FORGOTTEN_AFTER_MS)).toEqual([]);

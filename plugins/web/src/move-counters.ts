@@ -3,7 +3,7 @@ import { FAULTS, isResourceFailure, typed } from "@systole/core/events";
 import type { JournalEntry } from "@systole/daemon/internal/host";
 import type { Family, Sample } from "./exposition.js";
 
-/** In seconds. A planned move takes milliseconds, a failover about deadtime. */
+/** In seconds. A switchover takes milliseconds, a failover about deadtime. */
 const BUCKETS = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300] as const;
 /** Names come from the configuration, so there are few. This protects the process from a daemon that sends more. */
 const MAX_SERIES = 10_000;

@@ -79,7 +79,7 @@ export function pacemakerMetrics(
     ]),
     gauge("corosync_quorum_votes", "Votes in the cluster; one line for each kind", votes(status)),
     gauge("corosync_member_votes", "The votes of each active node", memberVotes(status)),
-    gauge("corosync_ring_errors", "Links over which a living node is not heard", [
+    gauge("corosync_ring_errors", "Links over which a living node is unreachable", [
       { value: ringErrors(status) },
     ]),
   ];

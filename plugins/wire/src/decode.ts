@@ -89,7 +89,7 @@ async function readPayload(machine: Machine, file: string): Promise<Uint8Array |
 }
 
 interface FrameReading {
-  /** Null when the bytes are no frame. Sealed frames can be read only by their nodes, so they are neither verified nor shown. */
+  /** Null when the bytes are no frame. Encrypted packets can be read only by their nodes, so they are neither verified nor shown. */
   readonly form: FrameForm | "sealed" | null;
   /** Null without keys. */
   readonly verified: boolean | null;

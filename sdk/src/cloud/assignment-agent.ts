@@ -1,5 +1,5 @@
 // A resource agent in a function, for anything that a provider assigns to one machine at a time, such as a DNS record. Its stop takes that away, so a
-// planned move has a gap. For addresses, the port `Cloud` avoids that.
+// switchover has a gap. For addresses, the port `Cloud` avoids that.
 import {
   errorText,
   type OperationOptions,

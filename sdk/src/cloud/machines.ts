@@ -45,7 +45,7 @@ const PUBLISH_MS = { first: 250, longest: 30_000 } as const;
 const METADATA_MS = 3000;
 
 /**
- * For a plugin on the nodes. Each machine asks for its own id, and keeps it in an attribute in the cluster record. A search by name or address could
+ * For a plugin on the nodes. Each machine asks for its own id, and keeps it in an attribute in the cluster state. A search by name or address could
  * find a stranger's machine, and would not find one that was deleted.
  */
 export class ClusterMachines implements Machines, Startable {

@@ -34,6 +34,8 @@ export const LocalNode: Token<LocalNode> = token<LocalNode>("daemon/local-node",
 /** The document of `systole status --json`, with the types of some fields. status.schema.json describes all of them. */
 export interface NodeStatus {
   readonly node: string;
+  /** Whether clients are served, as sentences. */
+  readonly summary?: { readonly state: string; readonly text: string } | undefined;
   readonly stable: boolean;
   readonly alerts?: readonly StatusProblem[] | undefined;
   readonly nodes: readonly {
@@ -59,7 +61,11 @@ export interface NodeStatus {
     | undefined;
 }
 
-export type StatusProblem = Omit<Finding, "matters" | "advice"> & { readonly advice?: string | undefined };
+export type StatusProblem = Omit<Finding, "matters" | "advice"> & {
+  readonly advice?: string | undefined;
+  /** The node that has the problem, if `about` names groups. */
+  readonly on?: string | undefined;
+};
 
 export interface ProblemTraits {
   /** All nodes have it alike. Absent: it describes the node that has it. */

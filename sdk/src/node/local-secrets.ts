@@ -36,7 +36,7 @@ export interface Secret {
 }
 
 /** The schema of a secret, for `fields`. The operator writes `{ file: PATH }`, `{ env: NAME }`, or the secret itself. */
-export function secret(): StandardSchema<Secret> {
+export function secret(): StandardSchema<Secret, SecretSource> {
   return schemaOf((written) => {
     const [only, ...others] = isRecord(written) ? Object.entries(written) : [];
     const [key, place] = others.length === 0 && only !== undefined ? only : [];

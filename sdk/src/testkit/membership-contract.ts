@@ -93,7 +93,7 @@ export const membershipContract: readonly ContractCase<MembershipSubject>[] = [
   },
   {
     id: "notices-death",
-    name: "reports a silent node as dead after deadMs, not earlier and not much later",
+    name: "reports an unreachable node as dead after deadMs, not earlier and not much later",
     async run({ membership }) {
       const cluster = startCluster(membership);
       const sinceMs = cluster.nowMs;

@@ -311,7 +311,7 @@ const handoverCases: readonly ContractCase<ResourceAgentSubject>[] = [
   },
   {
     id: "handover",
-    name: "starts and ends a planned move without serving, and status agrees",
+    name: "starts and ends a switchover without serving, and status agrees",
     needs: "handover",
     async run(subject) {
       const handOver = (): Promise<OperationResult> | undefined =>

@@ -195,7 +195,7 @@ export const resourcePolicyContract: readonly ContractCase<ResourcePolicySubject
   },
   {
     id: "fences-first",
-    name: "does not take over from a silent node until the fence device has reported success",
+    name: "does not take over from an unreachable node until the fence device has reported success",
     async run({ policy }) {
       const cluster = startCluster(policy, { fencing: true });
       cluster.fence = undefined;

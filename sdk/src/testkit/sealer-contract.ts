@@ -13,7 +13,7 @@ import { expectEqual, expectThat } from "./expectations.js";
 export type FreshSealer = Sealer & Partial<Startable>;
 
 export interface SealerSubject {
-  /** Two nodes of one cluster that have each other's keys, in a mode that accepts sealed frames. */
+  /** Two nodes of one cluster that have each other's keys, in a mode that accepts encrypted packets. */
   readonly nodes: readonly [one: string, other: string];
   /** Returns a new sealer for one of the nodes, as after a restart with the same keys. */
   start(node: string): FreshSealer;
@@ -133,7 +133,7 @@ export const sealerContract: readonly ContractCase<SealerSubject>[] = [
       );
     }
   }),
-  pairCase("marks-its-frames", "begins every frame with the mark of sealed frames", (wire, one) => {
+  pairCase("marks-its-frames", "begins every frame with the mark of encrypted packets", (wire, one) => {
     for (const to of ["peers", "self"] as const)
       expectThat(claimsSealed(wire.sealerOf(one).seal(text(50), to)), `a frame to ${to} has no mark`);
   }),

@@ -83,7 +83,7 @@ class OrderCheck implements Observer {
     const key = `${node.name} ${resource}`;
     if (!ok) return;
     if (action === "start") this.reported.set(key, "runs");
-    // A planned move may leave a resource running that no longer serves its group.
+    // A switchover may leave a resource running that no longer serves its group.
     if (action === "stop" || (action === "warm" && !node.running.has(resource))) this.reported.delete(key);
     if (action !== "status") return;
     // An agent with the fault `lies` has reported to the engine that the resource runs.

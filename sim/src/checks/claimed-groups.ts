@@ -70,7 +70,7 @@ function suffixes(rule: PlacementGroup | undefined): readonly string[] {
   return Array.from({ length: count }, (_, index) => (index === 0 ? "" : `.${index + 1}`));
 }
 
-/** Whether a group on a node is in maintenance, according to that node's copy of the cluster record. `group`: its name in the configuration. */
+/** Whether a group on a node is in maintenance, according to that node's copy of the cluster state. `group`: its name in the configuration. */
 export function isInMaintenance(cluster: SimulatedCluster, node: string, group: string): boolean {
   const { maintenance, modes } = cluster.view(node).record ?? EMPTY_RECORD;
   return maintenance === "cluster" || maintenance.includes(group) || modes[node] === "maintenance";

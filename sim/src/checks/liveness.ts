@@ -255,7 +255,7 @@ function partlyRunning(cluster: SimulatedCluster, { key, resources, node }: Clai
   });
 }
 
-/** The state of the cluster as input for placement. The cluster record is that of the first living node. */
+/** The state of the cluster as input for placement. The cluster state is that of the first living node. */
 function stateOf(cluster: SimulatedCluster, claimed: readonly ClaimedGroup[]): PlacementState {
   const isAlive = (name: string): boolean => cluster.nodes.get(name)?.alive === true;
   const asked = cluster.names.find(isAlive) ?? "";
@@ -328,7 +328,7 @@ function disagreements(cluster: SimulatedCluster, claimed: readonly ClaimedGroup
   if (others.some((owner) => owner !== first))
     return [`the nodes disagree about the owners: ${owners.join(" / ")}`];
   const records = new Set(cluster.names.map((name) => JSON.stringify(cluster.view(name).record)));
-  if (records.size > 1) return [`the nodes have different cluster records: ${[...records].join(" / ")}`];
+  if (records.size > 1) return [`the nodes have different cluster states: ${[...records].join(" / ")}`];
   const held = claimed.map((one) => `${one.key} on ${holdersOf(cluster, one).join(" and ") || NO_NODE}`);
   return held.join(", ") === first
     ? []

@@ -278,7 +278,7 @@ class StartAfterCheck {
   }
 }
 
-/** If both groups have copies, each copy depends on the copy on its own node, unless the constraint counts copies. */
+/** If both groups have copies, each copy depends on the replica on its own node, unless the constraint counts copies. */
 function dependenciesOf(
   { start, after, role, copies }: StartAfterConstraint,
   claimed: readonly ClaimedGroup[],

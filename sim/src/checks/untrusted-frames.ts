@@ -18,7 +18,7 @@ export class UntrustedFrameCheck implements Observer {
   private readonly heard = new WeakMap<Frame["opened"], Set<string>>();
   /** The links of the frame that is being opened. */
   private link = "";
-  /** The frame came from a node that counts as dead, before the next status message of that node. It changes nothing now, but a repetition may. */
+  /** The frame came from a node that counts as offline, before the next status message of that node. It changes nothing now, but a repetition may. */
   private isBeforeStatus = false;
   private before: { readonly state: string | undefined; readonly heardAtMs: number | undefined } | undefined;
   /** The peers that each engine takes for dead. A cache, because a view is too slow to compute for each frame. */

@@ -284,7 +284,7 @@ export function declareDead(daemon: Daemon, peer: Peer): void {
   peer.wasHeard = false;
   peer.acknowledged = 0;
   peer.sequence.forget();
-  cancelStandby(daemon, `${peer.name} is dead`);
+  cancelStandby(daemon, `${peer.name} is offline`);
   if (isLeaving(daemon)) return;
   resources.needsFailback = true;
   if (hadNoGroups) return diedWithoutGroups(daemon, peer);
@@ -302,7 +302,7 @@ function diedWithoutGroups(daemon: Daemon, peer: Peer): void {
 function fence(daemon: Daemon, peer: Peer): void {
   peer.fenceAtMs = Number.POSITIVE_INFINITY;
   const id = daemon.others.indexOf(peer);
-  daemon.effects.push({ kind: "fence.request", id, node: peer.name, why: `${peer.name} is dead` });
+  daemon.effects.push({ kind: "fence.request", id, node: peer.name, why: `${peer.name} is offline` });
 }
 
 function sendFencingResult(daemon: Daemon, peer: Peer, result: "OK" | "bad" | "n_stnth" | "unneeded"): void {

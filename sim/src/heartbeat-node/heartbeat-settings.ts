@@ -65,7 +65,7 @@ export const HEARTBEAT_TIMES = {
   failedGroupStandbyMs: 30_000,
   stopRetryMs: 1000,
   fenceRetryMs: 5000,
-  /** When a dead node is heard again, heartbeat restarts itself after so long. */
+  /** When a dead node is reachable again, heartbeat restarts itself after so long. */
   healedRestartMs: 2000,
   /** Duration of each of the two phases between the last stop of a group and the end of the daemon. */
   closingMs: 1000,

@@ -261,7 +261,7 @@ export type RareFault =
   | { readonly kind: "clean" | "restart"; readonly node: string; readonly name: string }
   /** `systole move GROUP [--to NODE]` */
   | { readonly kind: "move"; readonly node: string; readonly group: string; readonly to?: string }
-  /** An operator changes the cluster record. */
+  /** An operator changes the cluster state. */
   | { readonly kind: "record"; readonly node: string; readonly change: RecordChange }
   /** The agent on `node` reports a new promotion score. Below 0 the resource must not be promoted there. */
   | { readonly kind: "fitness"; readonly node: string; readonly resource: string; readonly score: number }

@@ -159,7 +159,7 @@ class Fingerprint implements Observer {
 
 /** The positions of texts for people in the report about a group: why the group is where it is, and why it failed. */
 const SENTENCES = [5, 6, 8] as const;
-/** The field of status messages that contains the report. */
+/** The field of heartbeats that contains the report. */
 const REPORT_FIELD = "systole";
 
 /**

@@ -64,9 +64,9 @@ export interface Scene {
   readonly nodes: readonly string[];
   readonly groups: readonly GroupSpec[];
   readonly failback: Failback;
-  /** The interval between status messages. */
+  /** The interval between heartbeats. */
   readonly keepaliveMs: number;
-  /** A node that was not heard for so long is dead. Five times `keepaliveMs` or more. */
+  /** A node that was unreachable for so long is dead. Five times `keepaliveMs` or more. */
   readonly deadMs: number;
   readonly media: readonly string[];
   /** How long an agent takes to start or stop a resource. */

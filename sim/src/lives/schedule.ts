@@ -157,7 +157,7 @@ function surroundingsMakers(random: Random, { around }: Scene, node: () => strin
   ];
 }
 
-/** Changes of the cluster record at bad moments, and new promotion scores. */
+/** Changes of the cluster state at bad moments, and new promotion scores. */
 export function recordMakers(
   random: Random,
   { groups, deadMs }: Scene,

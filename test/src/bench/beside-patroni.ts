@@ -142,6 +142,6 @@ export async function besidePatroni(options: Options): Promise<void> {
     ]),
   );
   console.log(
-    `Medians (min-max) of ${options.runs}. Systole has the preset vm, in which a silent node counts as dead after 5 s.`,
+    `Medians (min-max) of ${options.runs}. Systole has the preset vm, in which an unreachable node counts as offline after 5 s.`,
   );
 }

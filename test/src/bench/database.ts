@@ -1,5 +1,5 @@
 // `npm run bench:database`: a replicated database through four acts, under Systole and under Pacemaker in turns, with the same agent and the same time
-// until a silent node counts as dead. Prints how long the client could not write. Not a test: nothing here passes or fails.
+// until an unreachable node counts as offline. Prints how long the client could not write. Not a test: nothing here passes or fails.
 // Usage: node database.js [--against pacemaker|patroni [--pgbouncer]] [--agent pgsqlms|pgsql|redis|mariadb|galera] [--nodes 2|3] [--runs N]
 import { parseArgs } from "node:util";
 import { type Outcome, playActs } from "../databases/acts.js";
@@ -81,5 +81,5 @@ console.log(
   ]),
 );
 console.log(
-  `Medians (min-max) of ${values.runs}. A silent node counts as dead after 5 s; the primary is monitored every 2 s, a standby every 3 s.`,
+  `Medians (min-max) of ${values.runs}. A silent node counts as offline after 5 s; the primary is monitored every 2 s, a standby every 3 s.`,
 );

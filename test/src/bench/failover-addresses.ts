@@ -1,5 +1,5 @@
 // `npm run bench:failover -- --addresses N,...`: three nodes with many addresses, Systole and keepalived in turns. Prints what they cost at rest, how long
-// the last address needs after a pulled cable, and what users lose in a planned move.
+// the last address needs after a pulled cable, and what users lose in a switchover.
 import { readdirSync, readFileSync } from "node:fs";
 import { cpus, release } from "node:os";
 import { DEAD_MS, ManyAddresses, type ManyAddressesOptions } from "../lab-kit/many-addresses.js";
@@ -9,9 +9,9 @@ import { watchPackets } from "./last-packet.js";
 
 const ROWS = {
   beyondDeadMs: "cable pulled: last address answers, ms beyond the dead time",
-  requestsLost: "planned move: requests lost",
-  connectionsCut: "planned move: connections cut",
-  commandMs: "planned move: ms until the command returns",
+  requestsLost: "switchover: requests lost",
+  connectionsCut: "switchover: connections cut",
+  commandMs: "switchover: ms until the command returns",
   corePercent: "at rest: % of a core",
   memoryMb: "at rest: memory in MB",
   bytesPerSecond: "at rest: bytes a second on the wire",

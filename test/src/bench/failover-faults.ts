@@ -8,7 +8,7 @@ import { TRACKED_FILE } from "./failover-clusters.js";
 
 const STANDSTILL_MS = 3000;
 
-/** A node is not heard, and only the first act is a real loss. */
+/** A node is unreachable, and only the first act is a real loss. */
 export const SILENCES: readonly Act[] = [
   {
     id: "power-lost",

@@ -49,12 +49,12 @@ it.each([
 ])("a pulled cable is one message, and one when it is over: %s", async (_, make) => {
   const { alpha, told, titles, untilTold } = await reporting(make());
   alpha.card.plug(false);
-  await untilTold(/alpha is not heard/);
+  await untilTold(/alpha is unreachable/);
   alpha.card.plug(true);
   await untilTold(/Resolved/);
   expect(titles).toEqual([
-    "bravo: alpha is not heard; web moved to bravo",
-    "bravo: Resolved: alpha is not heard",
+    "bravo: alpha is unreachable; web moved to bravo",
+    "bravo: Resolved: alpha is unreachable",
   ]);
   expect(told[0]?.text).toMatch(/web: moved from alpha to bravo; users waited \d/);
 });
@@ -66,9 +66,9 @@ it("60 groups move in one message, and another node closes it when the reporter 
   );
   const { alpha, bravo, told, untilTold } = await reporting(daemons(3), groups.join());
   alpha.cutPower();
-  await untilTold(/^bravo: alpha is not heard; 60 groups moved to bravo/);
+  await untilTold(/^bravo: alpha is unreachable; 60 groups moved to bravo/);
   bravo.cutPower();
-  await untilTold(/^charlie: Outage: alpha is not heard \(and 1 more\); 60 groups are not served/);
+  await untilTold(/^charlie: Outage: alpha is unreachable \(and 1 more\); 60 groups are not served/);
   for (const machine of [alpha, bravo]) machine.powerOn();
   await untilTold(/Resolved/);
   expect(told.map(({ name }) => name)).toEqual(["incident.opened", "incident.updated", "incident.closed"]);

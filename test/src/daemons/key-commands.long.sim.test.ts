@@ -77,7 +77,7 @@ it("rotates a key in steps, and revokes that of a node which still sends only by
       .list("/etc/ha.d/keys")
       .filter((name) => name.endsWith(".pub"))
       .join();
-  expect(await alpha.must("status")).toContain("sends sealed frames");
+  expect(await alpha.must("status")).toContain("sends encrypted packets");
   expect(await alpha.must("keys rotate")).toMatch(
     /^add: the other nodes receive (\w+); waiting for bravo, charlie\nactivate: \1 is in use; (?!\1)\w+ still opens older messages\ndone: \1 is the only key\n$/,
   );

@@ -1,4 +1,4 @@
-// Three nodes with a shared key get a new one, and sealed frames, by one command each, while a client sends requests.
+// Three nodes with a shared key get a new one, and encrypted packets, by one command each, while a client sends requests.
 import { expect, it } from "vitest";
 import { expectNoLoss } from "./client.js";
 import { KEY, sharedKey, STATE, withFiles } from "./clusters.js";
@@ -103,7 +103,7 @@ it("seals after an interruption, stays so with an older text in the record, and 
   await when(bravo, () => textOf(bravo).includes("receive-only"));
   alpha.process("seal")?.signal("SIGKILL");
   expect((await killed).code).toBeNull();
-  expect(await charlie.must("update --follow")).toContain("only sealed frames now");
+  expect(await charlie.must("update --follow")).toContain("only encrypted packets now");
   for (const one of all) await one.must("plan");
   await bravo.must("reload");
   await alpha.must("restart-daemon");

@@ -88,7 +88,7 @@ it("a node with another key starts nothing, says why, and takes over when the fr
   await bravo.must("keys new --replace");
   await start(bravo);
   const why = async () => JSON.stringify((await bravo.status()).groups);
-  await cluster.until(async () => (await why()).includes("alpha sends frames that this node cannot open"));
+  await cluster.until(async () => (await why()).includes("alpha sends packets that this node cannot open"));
   expect(cluster.events("node.unreadable").map(({ machine }) => machine)).toContain("bravo");
   expect(bravo.card.has(ADDRESS)).toBe(false);
   alpha.cutPower();

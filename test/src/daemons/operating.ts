@@ -34,7 +34,7 @@ export async function joinedWith(count: number, yaml = ""): Promise<SimulatedDae
   return cluster;
 }
 
-/** A cluster with signed frames, whose systole.yaml was written by hand and has these keys. */
+/** A cluster with signed packets, whose systole.yaml was written by hand and has these keys. */
 export function writtenWith(count: number, yaml = ""): Promise<SimulatedDaemons> {
   const text = `policy: placement
 nodes: { ${NAMES.slice(0, count)

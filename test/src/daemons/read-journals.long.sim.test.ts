@@ -51,7 +51,7 @@ it("reports a missing journal, and prints entries as sentences, or unchanged wit
     (seq) => `${JSON.stringify({ seq, time: `2026-01-05T10:00:0${seq}.000Z`, ...entry })}\n`,
   );
   alpha.write(JOURNAL, lines.join(""));
-  expect(await alpha.must("events")).toContain("alpha declares bravo dead");
+  expect(await alpha.must("events")).toContain("alpha declares bravo offline");
   expect(await alpha.must("events --json")).toBe(lines.join(""));
   expect(await alpha.must("events --json --since 2026-01-05T10:00:02Z")).toBe(lines[1]);
 });

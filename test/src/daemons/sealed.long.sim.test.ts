@@ -1,4 +1,4 @@
-// A running pair is changed by hand from signed to sealed frames, one node after the other, and refuses frames that must change nothing.
+// A running pair is changed by hand from signed to encrypted packets, one node after the other, and refuses packets that must change nothing.
 import { expect, it } from "vitest";
 import { expectNoLoss } from "./client.js";
 import { HEARTBEAT_PAIR, withFiles } from "./clusters.js";
@@ -39,7 +39,7 @@ async function sealed() {
   await exchangeKeys(all);
   expect(await setMode(alpha, "permissive")).toMatchObject({
     code: 1,
-    err: saying("bravo does not answer sealed frames; copy this node"),
+    err: saying("bravo does not answer encrypted packets; copy this node"),
   });
   expect(await marksOf(alpha)).toBe("###\n");
   for (const mode of ["receive-only", "permissive", "enforce"]) {
@@ -71,7 +71,7 @@ it("needs a secret key that only root reads and no TCP port, and shows each step
   expect(deaths()).toEqual([]);
 });
 
-it("refuses frames that are changed, cut, of an unknown key, not sealed, or repeated, also after a restart", async () => {
+it("refuses packets that are changed, cut, of an unknown key, not sealed, or repeated, also after a restart", async () => {
   const { alpha, bravo, settled, deaths } = await sealed();
   const frames = await framesOf(alpha);
   const faults: Record<string, (frame: Buffer) => Buffer> = {

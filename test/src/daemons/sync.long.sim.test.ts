@@ -18,7 +18,7 @@ async function three() {
   return site;
 }
 
-it("compares files without sealed frames, but shows no content, copies nothing, and says how to seal", async () => {
+it("compares files without encrypted packets, but shows no content, copies nothing, and says how to seal", async () => {
   const { alpha, bravo } = await withFiles(3, sharedKey(3));
   const path = "/etc/nginx/local.conf";
   for (const one of [alpha, bravo]) one.write(path, `gzip ${one.name};`);

@@ -82,7 +82,7 @@ it("names a node that is frozen, then dead, and then has a wrong clock", async (
   bravo.cutPower();
   await cluster.pass(10_000);
   expect((await ask(charlie, "explain web")).unanswered).toMatchObject([{ node: "bravo", code: "dead" }]);
-  expect(await charlie.must("cleanup")).toContain("except bravo (not heard)");
+  expect(await charlie.must("cleanup")).toContain("except bravo (unreachable)");
   bravo.skewMs = 90_000;
   await start(bravo);
   await settled("web alpha");

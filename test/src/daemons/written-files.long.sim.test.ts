@@ -69,7 +69,7 @@ it("apply replaces the files of peers, unless they have edits, or their node can
   const edited = bravo.read(YAML);
   for (const machine of [alpha, bravo]) machine.installService("shop", 81);
   expect(await applyKeys(alpha, withGroup("systemd:shop"))).toContain(
-    "every node except charlie (not heard) uses the new configuration: other changed",
+    "every node except charlie (unreachable) uses the new configuration: other changed",
   );
   startDaemon(charlie);
   await cluster.until(() => cluster.events("daemon.configuration.unusable").length > 0);

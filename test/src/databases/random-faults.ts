@@ -75,7 +75,7 @@ export const SURVIVABLE: Readonly<Record<string, Fault>> = {
     );
     return () => ask(machine, `rm -f ${DISK}/filler`);
   },
-  "planned move": async ({ lab }, { name }, dice) => {
+  switchover: async ({ lab }, { name }, dice) => {
     await lab.run(name, "move", "db", dice.one(lab.names), "--timeout", "20");
     return () =>
       lab.until("the move to be cleared", async () => (await lab.run(name, "clear", "db")).code === 0);

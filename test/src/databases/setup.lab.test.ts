@@ -180,7 +180,7 @@ describeInLab("PostgreSQL in two commands", () => {
         alpha,
         "nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c udp dport 694 drop'",
       );
-      expect(await join(lab, "bravo", "--replace-data")).toMatch(/^1: .*do not hear each other/);
+      expect(await join(lab, "bravo", "--replace-data")).toMatch(/^1: .*do not reach each other/);
       await sh(alpha, "nft delete table inet t");
       expect(await local(bravo, "select pg_postmaster_start_time()")).toBe(started);
       expect(await filesOf(bravo)).toBe(before[1]);

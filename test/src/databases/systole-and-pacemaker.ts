@@ -1,4 +1,4 @@
-// The two cluster managers of the database labs, with the same agent, monitors, fence device and time until a silent node counts as dead.
+// The two cluster managers of the database labs, with the same agent, monitors, fence device and time until an unreachable node counts as offline.
 import { readFileSync } from "node:fs";
 import { parse, stringify } from "yaml";
 import { addressesOf, THREE, yamlFiles } from "../lab-kit/machine-files.js";

@@ -1,4 +1,4 @@
-// Reads the cluster record of a lab as an operator does.
+// Reads the cluster state of a lab as an operator does.
 import type { AgreementView, ClusterRecord } from "@systole/core/ports";
 import { expect } from "vitest";
 import type { Lab } from "./lab.js";

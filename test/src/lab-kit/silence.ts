@@ -1,4 +1,4 @@
-// Whether a host answers for an address that it has. In a planned move one of two hosts is silent: it has the address in a table of nftables, which is
+// Whether a host answers for an address that it has. In a switchover one of two hosts is silent: it has the address in a table of nftables, which is
 // there before the address and after it.
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { createInterface } from "node:readline";

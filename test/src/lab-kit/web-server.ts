@@ -1,5 +1,5 @@
 // A web server with the page, the download and the upload of the lab: the service that a script starts, and the one behind HAProxy, which names its
-// node in a header. It knows nothing of planned moves.
+// node in a header. It knows nothing of switchovers.
 // Usage: node web-server.js PORT
 import { createServer } from "node:http";
 import { hostname } from "node:os";

@@ -137,7 +137,7 @@ it("one scrape of all nodes fails", () => {
   expectAlerts(pair("shop", once("here"), once("there")));
 });
 
-it.each(["former", "new"])("a planned move, whose %s node is scraped 45 s later than the other", (late) => {
+it.each(["former", "new"])("a switchover, whose %s node is scraped 45 s later than the other", (late) => {
   const former = (step: number): Scrape => node("shop", late === "former" && step < 3 ? "here" : "there");
   const next = (step: number): Scrape => ({
     ...node("shop", late === "new" && step < 3 ? "there" : "here"),

@@ -90,7 +90,7 @@ describeInLab("the guide to BGP", () => {
     await lab.node(first).host.must(["birdc", "enable", "uplink"]);
   });
 
-  it("moves it in a planned move, from a daemon that hangs, and from a dead machine", LONG, async () => {
+  it("moves it in a switchover, from a daemon that hangs, and from a dead machine", LONG, async () => {
     const first = await servedByOneBut();
     await lab.run(first, "node", "standby");
     const second = await servedByOneBut(first);

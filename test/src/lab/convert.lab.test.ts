@@ -305,7 +305,7 @@ describeInLab("docs/migrate-pacemaker.md", () => {
     expect(await lab.systole("master", "events", "--json")).toContain("resource.promoted");
   });
 
-  it("moves the group and the promoted copy at the converted threshold", LONG, async () => {
+  it("moves the group and the promoted instance at the converted threshold", LONG, async () => {
     await sh("master", 'kill "$(cat /run/nginx.pid)"');
     await servedBy("cluster1");
     expect(await lab.systole("cluster1", "events", "--json")).toContain("resource.promoted");

@@ -1,4 +1,4 @@
-// The nginx agent in a cluster: a warm standby takes over without starting nginx, and a planned move does not interrupt downloads.
+// The nginx agent in a cluster: a warm standby takes over without starting nginx, and a switchover does not interrupt downloads.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { CLUSTER_ADDRESS, NODE_NAMES, nginxConf, type NodeName } from "../lab-kit/cluster-files.js";
@@ -63,7 +63,7 @@ describeInLab("nginx with warm, check and drain", () => {
     expect((await runNamedAct(lab, "cable-back")).reason).toBeUndefined();
   });
 
-  it("finishes a download during a planned move, and other users do not wait for it", async () => {
+  it("finishes a download during a switchover, and other users do not wait for it", async () => {
     const startMs = monotonicMs();
     const url = `http://${CLUSTER_ADDRESS}/slow`;
     const loading = lab.client.run(

@@ -124,14 +124,14 @@ describeInLab("the page", () => {
     await follow("Now");
     await lab.cluster.inject({ kind: "power-off", node: "alpha" });
     await textOf(group("web")).toMatch(/^web\s+charlie/);
-    await textOf(region("Problems")).toMatch(/alpha is not heard\s+What to do/);
+    await textOf(region("Problems")).toMatch(/alpha is unreachable\s+What to do/);
     expect(await ownerOf("web")).toBe("charlie");
     await follow("web", "Earlier changes");
     await textOf(region("Changes of web")).toMatch(
-      /journals of (bravo, charlie|charlie, bravo)[^]*bravo declares alpha dead[^]*charlie has started nginx/,
+      /journals of (bravo, charlie|charlie, bravo)[^]*bravo declares alpha offline[^]*charlie has started nginx/,
     );
     await follow("Story");
-    await textOf(region("Events, the latest first")).toContain("bravo declares alpha dead");
+    await textOf(region("Events, the latest first")).toContain("bravo declares alpha offline");
     await follow("Links and quorum");
     await textOf(region("Peers")).toMatch(/alpha[^]*eth0 silent[^]*bravo[^]*eth0 up/);
   });
@@ -210,7 +210,7 @@ describeInLab("the page on a wall, after a night", { tags: "soak" }, () => {
     await group("web")
       .getByRole("link", { name: /^failover/ })
       .click();
-    await textOf(region("The story of web")).toMatch(/declares alpha dead[^]*charlie has started nginx/);
+    await textOf(region("The story of web")).toMatch(/declares alpha offline[^]*charlie has started nginx/);
     expect(await region("Groups").innerText()).toMatch(/web\s+[\d:]+\s+alpha\s+charlie\s+[\d.]+ s/);
   });
 

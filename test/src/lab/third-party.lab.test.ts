@@ -199,7 +199,7 @@ describeInLab("a plugin outside the checkout", () => {
     expect(plugins.find(({ name }) => name === "transport-udp")?.from).toContain(site.directory);
   });
 
-  it("examples/custom-plugin fences a silent node before the other node takes over", async () => {
+  it("examples/custom-plugin fences an unreachable node before the other node takes over", async () => {
     nodes?.signal("master", "SIGKILL");
     await waitFor("the worker to run on cluster1", () => workers("cluster1") === 1, {
       timeoutMs: PATIENCE_MS,

@@ -68,7 +68,7 @@ describeInLab("clients that wait, with three nodes, IPv4 and IPv6", () => {
   beforeAll(openThreeNodes, 240_000);
   afterAll(() => lab.close());
 
-  it("keep their connections through restart-daemon, a planned move, and a move back", async () => {
+  it("keep their connections through restart-daemon, a switchover, and a move back", async () => {
     const first = owner();
     await connect([WEB, WEB6]);
     await lab.systole(first, "restart-daemon");

@@ -200,7 +200,7 @@ describe("the reason of a placement", () => {
     const groups = { a: { prefer: ["delta"] }, web: { never: ["charlie"] } };
     const constraints = [{ kind: "apart" as const, names: ["a", "web"] as const }];
     expect(why(placed({ nodes, groups, constraints }), "web")).toBe(
-      "no node can run it: alpha is in standby; bravo is not there; the configuration forbids it on charlie; it is never to run with a, which is on delta; echo is dead, and must be fenced",
+      "no node can run it: alpha is in standby; bravo is offline; the configuration forbids it on charlie; it is never to run with a, which is on delta; echo is offline, and must be fenced",
     );
   });
 

@@ -1,4 +1,4 @@
-// Today's program on what the releases left on disk: keys, configuration, the cluster record, lists of nodes and journals.
+// Today's program on what the releases left on disk: keys, configuration, the cluster state, lists of nodes and journals.
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";

@@ -82,7 +82,7 @@ it("a daemon that stands still for deadtime before its first step does not trust
   expect(cluster.holders("nginx")).toEqual(["cluster1"]);
 });
 
-it("starts nothing that has stopped meanwhile before it has heard its peers", () => {
+it("starts nothing that has stopped meanwhile before it has reached its peers", () => {
   const { cluster, done } = guarded();
   cluster.kill("master");
   cluster.crash("master", ADDRESS);

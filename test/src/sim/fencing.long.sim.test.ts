@@ -83,7 +83,7 @@ describe.each<readonly [string, SimOptions]>([
   });
 });
 
-describe("a node that was never heard", () => {
+describe("a node that was never reachable", () => {
   it("is fenced once, before any group starts", () => {
     cluster = new SimulatedCluster({ fencing: true, fencingRules: RULES });
     cluster.start("cluster1");
@@ -106,7 +106,7 @@ describe("a node that was never heard", () => {
 describe("three nodes", () => {
   beforeEach(() => boot({ nodes: ["master", "cluster1", "cluster2"] }));
 
-  it("fence a silent node once, and both others know it", () => {
+  it("fence an unreachable node once, and both others know it", () => {
     cluster.kill("master");
     cluster.until(
       () => cluster.holders().filter((name) => name !== "master").length === 1,
@@ -198,7 +198,7 @@ describe("three nodes", () => {
 });
 
 describe("a power switch that claims success and cannot report its status", () => {
-  it("is reported when the node is heard again, and one of the two owners stops", () => {
+  it("is reported when the node is reachable again, and one of the two owners stops", () => {
     cluster.switches.set("master", "lies");
     cluster.cut("master", "cluster1");
     cluster.switches.set("cluster1", "fails");

@@ -1,4 +1,4 @@
-// Cuts in one direction: one node hears its peer but is not heard. It cannot ask the peer to stop, so it stops its own groups. Two nodes
+// Cuts in one direction: one node hears its peer but is unreachable. It cannot ask the peer to stop, so it stops its own groups. Two nodes
 // may serve for a moment, but not until the cut heals.
 import { beforeEach, describe, expect, it } from "vitest";
 import {
@@ -27,14 +27,14 @@ describe.each<readonly [string, SimOptions]>([
   ["auto_failback on", { failback: "on" }],
   ["auto_failback off", { failback: "off" }],
   ["a ping node and ipfail", { failback: "on", ipfail: true, pingNodes: ["gateway"], isolation: "release" }],
-])("the active node is not heard, but hears, %s", (_name, options) => {
+])("the active node is unreachable, but hears, %s", (_name, options) => {
   beforeEach(() => {
     cluster = bootServing(options);
     cluster.cuts.add("master>cluster1");
     if (options.pingNodes !== undefined) cluster.cuts.add("master>gateway");
   });
 
-  it("the other node takes over, and the active node stops as soon as it hears that", () => {
+  it("the other node takes over, and the active node stops as soon as it learns that", () => {
     cluster.until(() => cluster.serving().includes("cluster1"), DEAD_MS + KEEPALIVE_MS, "it is taken over");
     expect(watch(10_000, twoServe)).toBeLessThan(MOMENT_MS);
     expect(runs("cluster1")).toBe(true);
@@ -49,7 +49,7 @@ describe.each<readonly [string, SimOptions]>([
   });
 });
 
-describe("the idle node does not hear, but is heard", () => {
+describe("the idle node does not reach, but is heard", () => {
   it("with a ping node it takes nothing, and nothing moves", () => {
     cluster = bootServing({ failback: "on", pingNodes: ["gateway"], isolation: "release" });
     cluster.cuts.add("master>cluster1").add("cluster1>gateway");
@@ -65,13 +65,13 @@ describe("two nodes that served on both sides of a cut", () => {
     cluster.run(3000);
   });
 
-  it("one direction heals: the node that is not heard stops its group", () => {
+  it("one direction heals: the node that is unreachable stops its group", () => {
     cluster.cuts.delete("cluster1>master");
     expect(watch(3000, twoServe)).toBeLessThan(HALF_HEALED_MS);
     expect(runs("cluster1")).toBe(true);
   });
 
-  it("the other direction heals: the node that is not heard stops, even with the newer claim", () => {
+  it("the other direction heals: the node that is unreachable stops, even with the newer claim", () => {
     cluster.cuts.delete("master>cluster1");
     expect(watch(3000, twoServe)).toBeLessThan(HALF_HEALED_MS);
     expect(runs("master")).toBe(true);

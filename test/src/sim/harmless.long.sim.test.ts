@@ -49,7 +49,7 @@ it.each(seeds([1]))("seed %i: a cut that the manual calls tolerated stops nothin
     peers.map((from) => ({ kind: "half-cut", from, to: node })),
   ];
   const cutMs = (deadMs - 3 * keepaliveMs) / 2;
-  // Each cut begins a fifth of keepalive later in the round of status messages than the one before it.
+  // Each cut begins a fifth of keepalive later in the round of heartbeats than the one before it.
   const roundMs = keepaliveMs * (Math.ceil((cutMs + deadMs) / keepaliveMs) + 0.2);
   for (const faults of cuts)
     for (let phase = 0; phase < 5; phase += 1) {

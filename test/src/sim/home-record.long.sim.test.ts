@@ -1,4 +1,4 @@
-// The cluster record under the home rule: what operators set lasts, and every node obeys it.
+// The cluster state under the home rule: what operators set lasts, and every node obeys it.
 import { describe, expect, it } from "vitest";
 import type { Engine, EngineInput } from "@systole/core/engine";
 import type { GroupSpec, NodeMode, OperatorRequest, RecordChange } from "@systole/core/ports";

@@ -1,4 +1,4 @@
-// A cut between two nodes that a third one still hears, before or during a planned move. The move may wait, but the address is never without an owner
+// A cut between two nodes that a third one still hears, before or during a switchover. The move may wait, but the address is never without an owner
 // for longer than in a failover, and never has two.
 import { describe, expect, it } from "vitest";
 import type { GroupSpec } from "@systole/core/ports";
@@ -84,11 +84,11 @@ describe.each<readonly [string, SimOptions]>([
   ["home nodes", {}],
   ["placement rules", placedOn(NODES)],
   ["an arbiter", { ...placedOn(["alpha", "bravo"]), arbiter: "charlie" }],
-])("a planned move with %s", (_name, options) => {
+])("a switchover with %s", (_name, options) => {
   it.each([
-    ["the next node does not hear the last one", ["alpha>bravo"]],
-    ["the last node does not hear the next one", ["bravo>alpha"]],
-    ["the two nodes do not hear each other", ["alpha>bravo", "bravo>alpha"]],
+    ["the next node does not reach the last one", ["alpha>bravo"]],
+    ["the last node does not reach the next one", ["bravo>alpha"]],
+    ["the two nodes do not reach each other", ["alpha>bravo", "bravo>alpha"]],
   ])("is no worse than a failover if, from any stage on, %s", (_cut, cuts) => {
     for (const stage of STAGES) {
       const watched = new Watched(options);
@@ -105,7 +105,7 @@ describe.each<readonly [string, SimOptions]>([
   });
 });
 
-describe("a planned move to a node that does not hear an earlier owner", () => {
+describe("a switchover to a node that does not reach an earlier owner", () => {
   it.each<readonly [string, SimOptions]>([
     ["home nodes", {}],
     ["placement rules", placedOn(NODES)],

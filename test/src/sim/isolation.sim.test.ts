@@ -120,7 +120,7 @@ describe("an isolated node, with a ping node", () => {
     expect(cluster.serving()).toEqual(["master", "cluster1"]);
   });
 
-  it("a node that does not hear its peer but is heard gives its groups to it", () => {
+  it("a node that does not reach its peer but is heard gives its groups to it", () => {
     cluster.cuts.add("cluster1>master").add("master>gateway");
     cluster.until(() => runs("cluster1"), DEAD_MS + 10 * KEEPALIVE_MS, "cluster1 serves");
     expect(watch(3000, notOneServes)).toBe(0);

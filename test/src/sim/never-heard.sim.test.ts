@@ -1,5 +1,5 @@
 // A node that has never heard its peer asks the network for the group's address before it serves: with another key or a closed firewall, a
-// running peer looks like a dead one. In these tests the daemons do not hear each other, but their hosts do.
+// running peer looks like a dead one. In these tests the daemons do not reach each other, but their hosts do.
 import { beforeEach, describe, expect, it } from "vitest";
 import type { GroupSpec } from "@systole/core/ports";
 import { longestMs, notOneServes, SimulatedCluster, twoServe } from "./simulated-cluster.js";
@@ -95,7 +95,7 @@ describe("a node that has never heard its peer", () => {
   });
 });
 
-describe("two nodes that start at once and do not hear each other", () => {
+describe("two nodes that start at once and do not reach each other", () => {
   it("only one of them ever serves", () => {
     cluster = new SimulatedCluster({ groups: GROUPS });
     cluster.cut("master", "cluster1");

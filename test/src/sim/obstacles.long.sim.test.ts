@@ -180,7 +180,7 @@ it("is not shown for a node on which the group, or one that it must be with, nev
   expect(shown.map(({ node }) => node)).toEqual([spare]);
 });
 
-it("every node sees which standby may not be promoted, and which peer does not hear it", () => {
+it("every node sees which standby may not be promoted, and which peer does not reach it", () => {
   const cluster = placed({ nodes: NODES, groups: [{ name: "db", promotable: { promoted: 1 } }] });
   for (const [name, score] of [
     ["alpha", 100],

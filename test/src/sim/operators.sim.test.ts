@@ -57,7 +57,7 @@ describe("systole move", () => {
     cluster.run(3000);
     expect(answer(cluster.move("alpha", "web", "charlie"))).toMatchObject({
       ok: false,
-      reason: expect.stringMatching("charlie is dead") as string,
+      reason: expect.stringMatching("charlie is offline") as string,
     });
     expect(cluster.holders("cache")).toEqual(["alpha"]);
   });

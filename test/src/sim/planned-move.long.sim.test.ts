@@ -30,7 +30,7 @@ function boot(group = GROUP): void {
 
 beforeEach(() => boot());
 
-describe("a planned move", () => {
+describe("a switchover", () => {
   it("prepares the next node, moves the group, and then ends what still runs on the last node", () => {
     cluster.request("master", "standby");
     cluster.until(() => isServedBy("cluster1") && idle().length === 0, SOON_MS, "the group has moved");
@@ -137,7 +137,7 @@ describe("a planned move", () => {
   });
 });
 
-describe("a failure during a planned move", () => {
+describe("a failure during a switchover", () => {
   const MOVE_MS = 400;
   const EVERY_MS = 20;
   const moments = Array.from({ length: MOVE_MS / EVERY_MS }, (_, index) => index * EVERY_MS);
@@ -160,7 +160,7 @@ describe("a failure during a planned move", () => {
     }
   });
 
-  it("leaves one node that serves: the nodes do not hear each other for a while", () => {
+  it("leaves one node that serves: the nodes do not reach each other for a while", () => {
     for (const afterMs of moments) {
       boot();
       cluster.request("master", "standby");

@@ -1,4 +1,4 @@
-// The simulated cluster of these tests: by default two nodes and one group, with short timings and signed frames.
+// The simulated cluster of these tests: by default two nodes and one group, with short timings and signed packets.
 import { ClassicAuthenticator } from "@systole/auth-classic";
 import type { ClusterView, Engine, EngineEffect, EngineInput } from "@systole/core/engine";
 import type {

@@ -225,7 +225,7 @@ describe("a partition", () => {
 });
 
 describe.each(seeds(firstSeeds(1)))("a partial cut, with seed %i", (seed) => {
-  it.each([3, 11])("is noticed in time by a node that hears %i nodes and is not heard", (nodes) => {
+  it.each([3, 11])("is noticed in time by a node that hears %i nodes and is unreachable", (nodes) => {
     const field = settled(nodes, seed);
     field.reaches = (from) => from !== "node0001";
     const cutAtMs = field.nowMs;

@@ -45,7 +45,9 @@ function parted(cluster: SimulatedCluster): SimulatedCluster {
 it.for(Object.keys(PAIRS))("with %s, a node waits and says why, until the frames end", (name) => {
   const cluster = parted(PAIRS[name]?.() as SimulatedCluster);
   expect(cluster.serving()).toEqual(["master"]);
-  expect(cluster.view("cluster1").groups[0]?.why).toContain("master sends frames that this node cannot open");
+  expect(cluster.view("cluster1").groups[0]?.why).toContain(
+    "master sends packets that this node cannot open",
+  );
   expect(cluster.events.filter(({ event }) => event.name === "node.unreadable")).toHaveLength(1);
   cluster.kill("master", true);
   cluster.until(() => cluster.serving().join() === "cluster1", 2 * DEAD_MS, "cluster1 serves");

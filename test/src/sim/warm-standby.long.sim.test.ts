@@ -72,7 +72,7 @@ describe.each([
     expect([steps("bravo"), steps("charlie")]).toEqual([["warm nginx", "start ip", "start nginx"], []]);
   });
 
-  it("the next node stops the service when the owner is heard again", () => {
+  it("the next node stops the service when the owner is reachable again", () => {
     const { cluster, warm, steps } = started(isPlaced, {});
     cluster.cuts.add("alpha>bravo");
     cluster.run(0.7 * DEAD_MS);

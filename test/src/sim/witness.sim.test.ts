@@ -36,7 +36,7 @@ describe("while the nodes hear each other", () => {
   });
 });
 
-describe("when the nodes do not hear each other", () => {
+describe("when the nodes do not reach each other", () => {
   it.each(["master", "cluster1"])(
     "%s, which serves, continues to serve, and its peer starts nothing",
     (owner) => {

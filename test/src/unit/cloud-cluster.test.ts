@@ -72,7 +72,7 @@ async function startNode(self: string, hub: MemoryHub, of: ClusterModel): Promis
   return cluster;
 }
 
-it("a silent node is switched off by the function before its peer takes the address", async () => {
+it("an unreachable node is switched off by the function before its peer takes the address", async () => {
   const cloud = await openHetzner();
   onTestFinished(() => cloud.close());
   cloud.state.slowMs = 100;

@@ -97,7 +97,7 @@ describe("a cluster of two nodes", () => {
     expect(master.cluster.view().nodes[1]).toMatchObject({ state: "active", dialect: "systole" });
   });
 
-  it("starts and hands over 200 groups with a few status messages, not one for each group", async () => {
+  it("starts and hands over 200 groups with a few heartbeats, not one for each group", async () => {
     const names = Array.from({ length: 200 }, (_, index) => `service${index}`);
     const many = {
       groups: names.map((name) => ({ key: name, home: "master", resources: [{ name, agent: "memory" }] })),
@@ -166,7 +166,7 @@ describe("a cluster of two nodes", () => {
     expect(master.cluster.view().nodes[1]).toMatchObject({ state: "dead", reason: "stopped" });
   });
 
-  it("refuses frames that are not signed with its key, counts them, and logs them at a bounded rate", async () => {
+  it("refuses packets that are not signed with its key, counts them, and logs them at a bounded rate", async () => {
     const master = await start("master");
     await start("cluster1", "another key");
     await pass(clock, 6000);

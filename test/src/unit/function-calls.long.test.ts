@@ -101,7 +101,7 @@ it("calls and writes are as frequent as docs/function-node.md says", async () =>
     const host = memoryHost(clock, self.length);
     const cluster = await createCluster(modelOf(self), [authClassic, machine(self, hub, clock)], host);
     await cluster.start(new AbortController().signal);
-    // Real machines send their status messages at different times.
+    // Real machines send their heartbeats at different times.
     await pass(0.35 * KEEPALIVE_MS);
   }
   await pass(30 * KEEPALIVE_MS);

@@ -1,5 +1,5 @@
 // The policy of an arbiter: a member that only votes, beside nodes with the policy `placement`. It has no configuration, runs nothing, and neither
-// coordinates nor leads. It tells the nodes which of them it hears, confirms their claims (confirmations.ts), and is a voter of the cluster record.
+// coordinates nor leads. It tells the nodes which of them it hears, confirms their claims (confirmations.ts), and is a voter of the cluster state.
 import {
   type Message,
   type NodeView,

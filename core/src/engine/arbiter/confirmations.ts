@@ -1,4 +1,4 @@
-// Which claim an arbiter confirms. A node starts a group only when every living node has confirmed its claim, and two nodes that do not hear each other
+// Which claim an arbiter confirms. A node starts a group only when every living node has confirmed its claim, and two nodes that do not reach each other
 // may both hear the arbiter. So it stays with a claim until the owner has given it up, or is no longer heard.
 import type { GroupReport, NodeReport } from "../ownership/claim-report.js";
 

@@ -66,11 +66,11 @@ export class BlindFences {
     this.dangerUntilMs.set(node, byThisNode && !this.heard.has(node) ? nowMs + LIMITS.fenceRevengeMs : 0);
   }
 
-  /** Called when a fence of a silent node is due. `living`: the nodes of this side. Undefined: it may begin. */
+  /** Called when a fence of an unreachable node is due. `living`: the nodes of this side. Undefined: it may begin. */
   restraint(node: string, living: readonly string[], nowMs: number): Restraint | undefined {
     const { self, nodes } = this.init.policy;
     if (this.heard.has(node) || living.length * 2 > nodes.length) return undefined;
-    const byHand = `${advised`systole fence ${node} --yes`} fences it all the same`;
+    const byHand = `only ${advised`systole fence ${node} --yes`} fences it`;
     const all = this.init.groups.map(({ elsewhere }) => elsewhere);
     for (const addresses of all) addresses.ask(nowMs);
     const answer = all.some((one) => one.isAsking()) ? undefined : answerOfOtherGroups(all, nowMs);
@@ -78,10 +78,10 @@ export class BlindFences {
       return { waitsFor: "this node asks the network whether a host serves", againAtMs: nowMs + ANSWER_MS };
     if (answer.held !== undefined) {
       const againAtMs = nowMs + LIMITS.elsewhereAgainMs + LIMITS.elsewhereTurnMs * nodes.indexOf(self);
-      return { waitsFor: `${answer.held}, so ${node} may be serving; ${byHand}`, againAtMs };
+      return { waitsFor: `${answer.held}, so ${node} may be serving, and ${byHand}`, againAtMs };
     }
     if (!this.suspected.has(node)) return undefined;
-    const waitsFor = `${node} has probably fenced this node and is serving, so this node waits until it is heard or off; ${byHand}`;
+    const waitsFor = `${node} has probably fenced this node and is serving, so ${byHand} while it is unreachable`;
     return { waitsFor, againAtMs: nowMs + LIMITS.powerAgainMs, onlyIfOff: true };
   }
 

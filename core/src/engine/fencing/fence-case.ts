@@ -124,7 +124,7 @@ function phaseOf(open: FenceCase, rules: FencingRules): FenceCaseView["phase"] {
 
 function waitsFor(open: FenceCase, phase: FenceCaseView["phase"], nextInMs: number): string {
   const { node, failures, lastFailure } = open;
-  const last = lastFailure === undefined ? "" : `; the last attempt failed: ${lastFailure}`;
+  const last = lastFailure === undefined ? "" : ` (the last attempt failed: ${lastFailure})`;
   const when = nextInMs === 0 ? "now" : `in ${Math.ceil(nextInMs / 1000)} s`;
   switch (phase) {
     case "under-way":
@@ -136,6 +136,6 @@ function waitsFor(open: FenceCase, phase: FenceCaseView["phase"], nextInMs: numb
     case "elsewhere":
       return `another node fences ${node}${last}`;
     case "given-up":
-      return `an operator: switch ${node} off and run ${advised`systole fence confirm ${node} --yes`}, or ${advised`systole fence ${node} --yes`} to try again${last}`;
+      return `no further attempt is made, unless you run ${advised`systole fence ${node} --yes`}${last}`;
   }
 }

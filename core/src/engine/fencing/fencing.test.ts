@@ -32,7 +32,7 @@ describe("a node that fell silent", () => {
     expect(one.requests).toBe(1);
   });
 
-  it("is not fenced when it is heard again during that delay", () => {
+  it("is not fenced when it is reachable again during that delay", () => {
     const one = new Coordinator({ priorityDelayMs: 5000 });
     one.died(0, 2);
     one.cases.returned("master");
@@ -66,7 +66,7 @@ describe("a node that fell silent", () => {
   });
 });
 
-it("a silent node is not fenced while this node may not judge its silence, but later", () => {
+it("an unreachable node is not fenced while this node may not judge its silence, but later", () => {
   const one = new Coordinator();
   one.mayFence = false;
   one.died();
@@ -156,7 +156,7 @@ describe("with several living nodes", () => {
 });
 
 describe("an operator", () => {
-  it("can confirm that a silent node is off, which ends the wait", () => {
+  it("can confirm that an unreachable node is off, which ends the wait", () => {
     const one = new Coordinator();
     one.died();
     one.report(false);
@@ -193,7 +193,7 @@ describe("an operator", () => {
     expect(one.requests).toBe(1);
   });
 
-  it("cannot end the fencing of a silent node with a single failed attempt", () => {
+  it("cannot end the fencing of an unreachable node with a single failed attempt", () => {
     const one = new Coordinator();
     one.cases.wanted(4, "master", one.nowMs);
     one.tick();

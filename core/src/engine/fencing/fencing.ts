@@ -1,5 +1,5 @@
 // Decides which nodes must be fenced before their groups may start elsewhere. A case stays open until a fence is confirmed by a device of this node,
-// by another node, by an operator or by the watchdog, or until the node is heard again. Without fence devices a dead node is assumed to be off, with a warning.
+// by another node, by an operator or by the watchdog, or until the node is reachable again. Without fence devices a dead node is assumed to be off, with a warning.
 import { eventEffect } from "../../events/index.js";
 import type {
   FenceCaseView,
@@ -141,7 +141,7 @@ export class FencingCases {
    * fence them before it serves.
    */
   inform(peer: string, nodes: readonly NodeView[]): void {
-    // With watchdogs such knowledge ends with the lease, and travels in the status messages.
+    // With watchdogs such knowledge ends with the lease, and travels in the heartbeats.
     if (!this.init.configured || this.leaving || this.init.watchdog !== undefined) return;
     for (const node of nodes) {
       const { name, kind } = node;
@@ -189,13 +189,13 @@ export class FencingCases {
     return this.init.watchdog?.isOnlyWay === true && (this.cases.get(node)?.waiting.length ?? 0) > 0;
   }
 
-  /** The node is heard again, and reports itself what it runs. */
+  /** The node is reachable again, and reports itself what it runs. */
   returned(node: string, hasRestarted = false): void {
     const open = this.cases.get(node);
     // A machine can be back before the wait for its watchdog is over.
     if (hasRestarted && this.init.watchdog !== undefined)
       for (const id of open?.waiting.splice(0) ?? []) this.answer(id, true, `${node} was reset, and is back`);
-    if (open !== undefined) this.callOff(open, `${node} is heard again`);
+    if (open !== undefined) this.callOff(open, `${node} is reachable again`);
   }
 
   /** Another node hears the node again, so the earlier fence no longer counts. */

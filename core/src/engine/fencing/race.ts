@@ -12,7 +12,7 @@ export interface Race {
   readonly living: readonly string[];
   /** Number of groups that run on this side. */
   readonly groupsHere: number;
-  /** Number of groups that run on the other side. Undefined: that side was never heard. */
+  /** Number of groups that run on the other side. Undefined: that side was never reachable. */
   readonly groupsThere: number | undefined;
   /** The node has reported that it runs no groups. It is fenced nevertheless, because it could fence this side and take over. */
   readonly idle: boolean;
@@ -59,7 +59,7 @@ function turnsToWait({ order, living, groupsHere, groupsThere }: Race): number {
   // The other nodes may be the majority, which does not wait.
   if (living.length * 2 < order.length) return groupsThere === undefined ? 2 : 1;
   const isFirst = order[0] !== undefined && living.includes(order[0]);
-  // A side that was never heard may run all groups. The delays differ, so that two nodes that have never heard each other do not fence at the same
+  // A side that was never reachable may run all groups. The delays differ, so that two nodes that have never heard each other do not fence at the same
   // time.
   if (groupsThere === undefined) return isFirst ? 1 : 2;
   if (groupsHere === groupsThere) return isFirst ? 0 : 1;
@@ -84,7 +84,7 @@ export function isTurnOf(
 
 /** Why the silent node must be fenced, as a sentence. */
 export function whySilent({ victim, groupsThere, idle }: Race): string {
-  if (idle) return `${victim} is dead; it ran no group, and must not take one over`;
-  if (groupsThere === undefined) return `${victim} was never heard, and may run any group`;
-  return `${victim} is dead, and may still run its groups`;
+  if (idle) return `${victim} is offline; it ran no group, and must not take one over`;
+  if (groupsThere === undefined) return `${victim} was never reachable, and may run any group`;
+  return `${victim} is offline, and may still run its groups`;
 }

@@ -1,6 +1,6 @@
 // Fencing by watchdog, for the policy. A node runs groups only under a lease (lease.ts), and its watchdog resets it if it has not stopped them soon
 // after the lease has ended (own-watchdog.ts). So its peers can count it as fenced by waiting (verdicts.ts). What both need to know travels in the
-// status messages (note.ts, receipts.ts).
+// heartbeats (note.ts, receipts.ts).
 // `sbd watch` is not used: only one program can hold the watchdog, and without Pacemaker it resets every node when the disk is lost.
 import {
   advised,

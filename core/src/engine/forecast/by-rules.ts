@@ -1,7 +1,7 @@
 // Runs the placement by rules on a supposed state, and reads from the result which groups would be served.
 import type { PlacementRules } from "../../ports/index.js";
 import { indexOf } from "../lookups.js";
-import { cannotServe } from "../reason.js";
+import { cannotServe, NO_OTHER_NODE } from "../reason.js";
 import { isMust } from "../rules/dependencies.js";
 import { type PlacedInstance, STANDINGS } from "../rules/outcome.js";
 import { placing } from "../rules/place.js";
@@ -50,7 +50,8 @@ function supposedState(state: PlacementState, { gone, record, elections }: Suppo
     ...state.promotion.filter(({ group }) => !elections.some((one) => one.group === group)),
     ...nodes.flatMap(({ name }) => scoresOn(name)),
   ].filter(({ node }) => !gone.includes(node));
-  return withoutNodes(gone, { ...state, nodes, promotion, wishes: record.wishes });
+  const marked = nodes.map((node) => (gone.includes(node.name) ? { ...node, isSupposedLost: true } : node));
+  return withoutNodes(gone, { ...state, nodes: marked, promotion, wishes: record.wishes });
 }
 
 /** By the name of each group. */
@@ -96,12 +97,12 @@ function outlookOf(group: string, instances: readonly PlacedInstance[], situatio
   if (fresh !== undefined)
     return unserved(
       "uncertain",
-      `${fresh.node} has no copy yet, whose agent could say that it may be promoted`,
+      `${fresh.node} has no instance yet, whose agent could say that it may be promoted`,
     );
   const unheard = situation.state.nodes.find(({ standing }) => standing === "unreachable");
   if (unheard !== undefined) return unserved("obstacle", `${unheard.name} ${STANDINGS.unreachable}`);
   const held = instances.find(({ node = "" }) => situation.standingOf(node) === "maintenance");
   if (held !== undefined) return unserved("placement", `${held.node} ${STANDINGS.maintenance}`);
   const [first] = instances;
-  return unserved("placement", first?.whyNotPromoted ?? first?.why ?? "no node can run it");
+  return unserved("placement", first?.whyNotPromoted ?? first?.why ?? NO_OTHER_NODE);
 }

@@ -127,7 +127,7 @@ export class Forecaster {
     if (outcomes.length === 1 && !mayReturn) return first;
     return first.map((forecast, index) => {
       const worst = outcomes.map((all) => all[index] ?? forecast).find(({ hindrance }) => hindrance);
-      const why = `the nodes do not all hear each other, so perhaps ${worst?.hindrance?.why}`;
+      const why = `the nodes do not all reach each other, so perhaps ${worst?.hindrance?.why}`;
       return worst === undefined ? forecast : { ...worst, hindrance: { cause: "uncertain", why } };
     });
   }
@@ -168,7 +168,7 @@ export class Forecaster {
       const lost = copies.find((one) => one.group === group && one.nodes.length === 0);
       const hindrance: Hindrance | undefined =
         noService ??
-        (lost && { cause: "copies", why: lost.why ?? "no copy could be promoted" }) ??
+        (lost && { cause: "copies", why: lost.why ?? "no replica could be promoted" }) ??
         unmet(
           needs.map(forecastOf),
           nodes.some((node) => servedBy.includes(node)),
@@ -203,7 +203,7 @@ export class Forecaster {
     return { cause: "obstacle", why: cannotServe(first.node, first.reason).text };
   }
 
-  /** A node starts a group only when it hears that the groups before it run. */
+  /** A node starts a group only when it learns that the groups before it run. */
   private unheard(
     { nodes, servedBy }: GroupForecast,
     needs: readonly GroupForecast[],
@@ -222,7 +222,7 @@ export class Forecaster {
     return (
       need && {
         cause: "uncertain",
-        why: `${nodes.join(", ")} does not hear the node of ${need.group}, and may wait for it`,
+        why: `${nodes.join(", ")} does not reach the node of ${need.group}, and may wait for it`,
       }
     );
   }
@@ -271,7 +271,7 @@ function unmet(needs: readonly GroupForecast[], stays: boolean): Hindrance | und
   const { group, hindrance } = needs.find((one) => one.hindrance) ?? {};
   // With an obstacle a group still runs, as a last resort.
   return hindrance?.cause === "obstacle" || (stays && hindrance?.cause === "placement")
-    ? { cause: "uncertain", why: `it needs ${group}, which would not be served: ${hindrance.why}` }
+    ? { cause: "uncertain", why: `it needs ${group}, which would stop because ${hindrance.why}` }
     : hindrance;
 }
 

@@ -53,11 +53,11 @@ export function unserved(cause: Hindrance["cause"], why: string): Outlook {
 }
 
 export function failedOn(node: string): Outlook {
-  return unserved("failed", `its last start on ${node} has failed; \`systole cleanup\` clears that`);
+  return unserved("failed", `its last start on ${node} has failed, which counts until \`systole cleanup\``);
 }
 
 /** An operator may take the last node from a group. But it is refused if only a fault keeps the others from serving, which the operator may not know of. */
 export function refusalOf(group: string, outlook: Outlook | undefined): string | undefined {
   if (outlook?.hindrance?.cause !== "obstacle") return undefined;
-  return `no other node can serve ${group} now: ${outlook.hindrance.why}; to stop it all the same, run ${advised`systole disable ${group}`}`;
+  return `no other node can serve ${group} now, because ${outlook.hindrance.why}. To stop it all the same, run ${advised`systole disable ${group}`}`;
 }

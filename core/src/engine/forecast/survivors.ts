@@ -1,4 +1,4 @@
-// What the nodes that survive some losses would be permitted to do: to serve, to start groups, and to commit to the cluster record.
+// What the nodes that survive some losses would be permitted to do: to serve, to start groups, and to commit to the cluster state.
 import type { IsolationPolicy, VotingRule } from "../../ports/index.js";
 import { isMajority } from "../consensus/rules.js";
 import { type Promises, votesOf } from "../isolation/promises.js";
@@ -168,7 +168,7 @@ function prospectsWith(
   });
 }
 
-const NO_NODE: Hindrance = { cause: "placement", why: "no other node is there" };
+const NO_NODE: Hindrance = { cause: "placement", why: "no other node is online" };
 
 function permissionsOf(side: Side, losses: readonly Loss[], standpoints: readonly Standpoint[]): Permissions {
   const { isolation } = side;
@@ -286,5 +286,5 @@ function whyNoRecord({ voters, troubles }: Roll, gone: readonly string[]): strin
   const able = left.flatMap((id) => (troubles[id] === undefined ? { id } : []));
   if (ids.length === 0 || isMajority(voters, able)) return undefined;
   const reasons = left.flatMap((id) => troubles[id] ?? []).join(", ");
-  return `the voters that are left could not write the cluster record${reasons && ` (${reasons})`}`;
+  return `the voters that are left could not write the cluster state${reasons && ` (${reasons})`}`;
 }

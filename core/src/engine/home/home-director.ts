@@ -1,5 +1,5 @@
 // heartbeat's rule for one group: it runs on its home node, or else on the next node in the order of the configuration, and returns home according to
-// `failback`. Each node applies the rule itself, within what the cluster record allows:
+// `failback`. Each node applies the rule itself, within what the cluster state allows:
 //
 //   in the record              the rule
 //   standby of a node, a ban   skips the node; if it owns the group, it gives it away, or stops it
@@ -31,7 +31,7 @@ export interface HomeDirectorInit {
   readonly follows: (node: string) => boolean;
 }
 
-export const LEFT_ALONE = because("node-mode", [], "it is in maintenance: it is left as it is");
+export const LEFT_ALONE = because("node-mode", [], "it is in maintenance, and is left as it is");
 const LACKS_CONFIGURATION = because(
   "configuration",
   [],
@@ -222,7 +222,7 @@ function claimAway(
       : { waiting: because("failed", [other], `it failed too often on ${other} too`) };
   }
   if (cutOff(world) && pingsOf(world, other) > world.pings) {
-    const why = `${other} reaches more ping nodes than ${self}`;
+    const why = `${other} reached more ping nodes than ${self}`;
     return { owner: other, why: because("pings", [other, self], why) };
   }
   const why = attractionOf(other, group, self, record);

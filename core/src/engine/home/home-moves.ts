@@ -1,4 +1,4 @@
-// Requests of operators under the home rule: moves that happen once, and what a change of the cluster record would do.
+// Requests of operators under the home rule: moves that happen once, and what a change of the cluster state would do.
 import {
   advised,
   type ClusterRecord,
@@ -335,7 +335,7 @@ export function obstacleToChange(
 /** Why the rule would not move the group to that node. A node that is joining will be able to take it soon. */
 function unfitness(group: GroupClaim, node: string, world: World, record: ClusterRecord): string | undefined {
   const [facts, peer] = [group.facts(world.nowMs), peerOf(world, node)];
-  if (peer !== undefined && !isReady(peer)) return isJoining(peer) ? undefined : `${node} is not there`;
+  if (peer !== undefined && !isReady(peer)) return isJoining(peer) ? undefined : `${node} is offline`;
   const hasFailed = !eligible(facts, world, record, node) || isExhausted(facts, world, node);
   const failure = hasFailed ? "it has failed there; `systole cleanup` clears that" : undefined;
   return disabled(facts.key, record)?.text ?? obstacleOn(facts, world, node) ?? failure;

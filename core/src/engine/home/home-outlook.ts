@@ -3,7 +3,7 @@ import type { ClusterRecord } from "../../ports/index.js";
 import { failedOn, type Outlook, type Placer, unserved } from "../forecast/outlook.js";
 import type { GroupFacts } from "../ownership/group-claim.js";
 import { isReadyNode, type World } from "../ownership/world.js";
-import { cannotServe } from "../reason.js";
+import { allOf, cannotServe, NO_OTHER_NODE } from "../reason.js";
 import { isMaintained } from "../record/maintained.js";
 import {
   barOn,
@@ -25,12 +25,18 @@ export function placerByHome(groups: readonly GroupFacts[], present: World, now:
       const peers = present.peers.filter(({ name }) => !gone.includes(name));
       const world = { ...present, peers, active: present.active && !gone.includes(present.self) };
       yield groups.length;
-      return new Map(groups.map((group) => [group.key, outlookOf(group, world, record)]));
+      return new Map(groups.map((group) => [group.key, outlookOf(group, world, record, gone)]));
     },
   };
 }
 
-export function outlookOf(group: GroupFacts, world: World, record: ClusterRecord): Outlook {
+/** `gone`: the nodes that are supposed to fail, which the reason does not repeat. */
+export function outlookOf(
+  group: GroupFacts,
+  world: World,
+  record: ClusterRecord,
+  gone: readonly string[] = [],
+): Outlook {
   const {
     key,
     claim: { owner = "" },
@@ -42,10 +48,11 @@ export function outlookOf(group: GroupFacts, world: World, record: ClusterRecord
   const next = firstInLine(group, world, record);
   if (next !== undefined && obstacleOn(group, world, next) === undefined) return { nodes: [next] };
   const whyNot = (node: string): string | undefined =>
-    isReadyNode(node, world) ? exclusionOf(key, node, record)?.text : `${node} is not there`;
+    isReadyNode(node, world) ? exclusionOf(key, node, record)?.text : `${node} is offline`;
   const spare = next ?? world.order.find((node) => whyNot(node) === undefined);
+  const others = world.order.filter((node) => !gone.includes(node));
   if (spare === undefined)
-    return unserved("placement", `no node can run it: ${world.order.map(whyNot).join("; ")}`);
+    return unserved("placement", allOf(others.flatMap((node) => whyNot(node) ?? [])) || NO_OTHER_NODE);
   const obstacle = obstacleOn(group, world, spare);
   return obstacle === undefined ? failedOn(spare) : unserved("obstacle", cannotServe(spare, obstacle).text);
 }

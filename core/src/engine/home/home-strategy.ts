@@ -1,5 +1,5 @@
 // Placement of groups that have a home node (haresources): heartbeat's rule decides where they run (home-director.ts), and operators can move them
-// (home-moves.ts). The cluster record is suspended while a living peer does not have one, because nodes that apply different rules would wait for
+// (home-moves.ts). The cluster state is suspended while a living peer does not have one, because nodes that apply different rules would wait for
 // each other.
 import {
   type ClusterRecord,
@@ -225,8 +225,8 @@ export class HomeStrategy extends PlacementStrategy {
       else if (!withoutRecord.has(from) && decodeReport(message) !== undefined) withoutRecord.add(from);
     }
     const [other] = withoutRecord;
-    if (heartbeat !== undefined) this.suspension = `${heartbeat} runs heartbeat, which has no cluster record`;
-    else this.suspension = other && `${other} does not share the cluster record`;
+    if (heartbeat !== undefined) this.suspension = `${heartbeat} runs heartbeat, which has no cluster state`;
+    else this.suspension = other && `${other} does not share the cluster state`;
   }
 }
 

@@ -1,4 +1,4 @@
-// Decides at every moment whether this node may run groups although it does not hear all peers. The rules are in table.ts; this file provides their input,
+// Decides at every moment whether this node may run groups although it does not reach all peers. The rules are in table.ts; this file provides their input,
 // and delays decisions when a node has just woken up or a network has just healed. Hearing is mutual: otherwise two nodes that have lost each other could
 // both count the vote of a third one.
 import { eventEffect } from "../../events/index.js";
@@ -37,7 +37,7 @@ export interface Standing {
 }
 
 export interface RecordFacts {
-  /** The members in the cluster record, whose votes count in place of those of the configured nodes. Undefined: it has none. */
+  /** The members in the cluster state, whose votes count in place of those of the configured nodes. Undefined: it has none. */
   members(): readonly string[] | undefined;
   /** This node could start nothing with a witness's lease, and so leaves it to the other side. */
   abstains(): boolean;
@@ -280,7 +280,7 @@ export class IsolationWatch {
     const mayServeTwo = mayBeFirst && this.poll?.grantsToOne() !== true;
     const tooEarly = !before.serves && mayServeTwo && nowMs < this.settledAtMs();
     const serves = tooEarly ? false : row.serve === "unchanged" ? before.serves : row.serve === "yes";
-    const why = tooEarly ? `${row.why}; it waits for one deadtime to hear its peers first` : row.why;
+    const why = tooEarly ? `${row.why}, after it has waited one deadtime for its peers` : row.why;
     this.standing = { rule: row.id, serves, take: tooEarly ? "no" : row.take, why, missing };
     // The quorum answers in a moment, and that result is reported.
     if (silently || row.id === "in-part-asked") return;
@@ -345,7 +345,7 @@ interface Hearing {
 interface Watched {
   /** This node owns no groups. */
   readonly idle: boolean;
-  /** Peers that report that they do not hear this node. */
+  /** Peers that report that they do not reach this node. */
   readonly deaf: ReadonlySet<string>;
   /** Peers that are heard but are leaving. The quorum is asked in advance whether it is granted without them. */
   readonly leaving: ReadonlySet<string>;
@@ -389,7 +389,7 @@ export const TIME_TO_STOP_MS = 500;
 /**
  * A node counts as silent two keepalives before deadtime, or `TIME_TO_STOP_MS` if that is longer, but not before half of the time between one
  * keepalive and deadtime. With a quorum it is always that half: a node that its peers no longer hear learns so at this point, and has the same time
- * again to notice that it hears no peer.
+ * again to notice that it reaches no peer.
  */
 export function patienceOf(keepaliveMs: number, deadMs: number, quorum: boolean): Patience {
   const halfWayMs = (deadMs - keepaliveMs) / 2;
@@ -434,7 +434,7 @@ function observe(
     others += 1;
     lastPeerAtMs = Math.max(lastPeerAtMs, heardAtMs);
     if (isSilent && (state !== "dead" || reason !== "stopped")) missing.push(name);
-    // A node that does not hear this one cannot agree on anything with it.
+    // A node that does not reach this one cannot agree on anything with it.
     if (deaf.has(name)) continue;
     if (!isSilent) heard += 1;
     if (ageMs < askAfterMs && !leaving.has(name)) certain.push(name);

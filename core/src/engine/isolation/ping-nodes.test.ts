@@ -1,4 +1,4 @@
-// How many answers of a ping node may be missing before a node that hears no peer stops its groups.
+// How many answers of a ping node may be missing before a node that reaches no peer stops its groups.
 import { describe, expect, it } from "vitest";
 import type { NodeView } from "../../ports/index.js";
 import { IsolationWatch, UNWATCHED } from "./isolation.js";
@@ -33,7 +33,7 @@ function view(name: string, kind: NodeView["kind"], heardAtMs: number): NodeView
   return { name, kind, state, reason: "", generation: 1, dialect: "systole", links: [], heardAtMs };
 }
 
-describe("a node that hears no peer", () => {
+describe("a node that reaches no peer", () => {
   it.each([FAST, LAN])("stops before deadtime when the ping node fell silent together with the peer", (t) => {
     expect(stopsAtMs(t, 1000, 1000 + t.keepaliveMs)).toBeLessThan(1000 + t.deadMs);
   });

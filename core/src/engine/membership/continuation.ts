@@ -20,7 +20,7 @@ type Kept =
 interface LeftNode extends Pick<NodeRecord, Kept> {
   /** Messages up to this number have arrived. A repetition of them must not count as a sign of life. */
   readonly complete: number;
-  /** How long it had been silent. Absent: it was never heard. */
+  /** How long it had been silent. Absent: it was never reachable. */
   readonly silentMs?: number;
 }
 

@@ -61,7 +61,7 @@ describe("a node that joins", () => {
     expect(answer === undefined ? "" : textField(answer, "delnodelist")).toBe(" ");
   });
 
-  it("gives up a silent node after initdead, and becomes active alone", () => {
+  it("gives up an unreachable node after initdead, and becomes active alone", () => {
     const target = machine();
     tick(target, 0);
     expect(changes(runTo(target, 1999))).toEqual([]);
@@ -76,7 +76,7 @@ describe("a node that joins", () => {
 });
 
 describe("the state of nodes and links", () => {
-  it("a silent node is dead after the deadtime that it has announced", () => {
+  it("an unreachable node is dead after the deadtime that it has announced", () => {
     const target = joined();
     receive(target, fromPeer({ t: "status", st: "active", dt: hex(3000), protocol: "1" }, 4), 100);
     expect(changes(runTo(target, 3099))).toEqual([]);

@@ -119,7 +119,7 @@ class HeartbeatMembership implements MembershipMachine {
 
   continuation(nowMs: number, peersKeepaliveMs = 0): unknown {
     const { own, peers } = this.roster;
-    // A peer that was not heard just now may not hear this node either, and may have counted its silence for a while.
+    // A peer that was unreachable just now may not hear this node either, and may have counted its silence for a while.
     const sinceMs = nowMs - HEARD_KEEPALIVES * Math.max(this.init.timings.keepaliveMs, peersKeepaliveMs);
     const isHeard = peers.every((peer) => !peer.isLive() || (peer.heardAtMs ?? nowMs) >= sinceMs);
     if (own.state !== "active" || this.left || !isHeard) return undefined;
@@ -246,7 +246,7 @@ class HeartbeatMembership implements MembershipMachine {
       case "replayed":
         this.troubles.note(
           `replayed ${node.name}`,
-          `${node.name} sends generation ${generation} after ${node.generation}: a second machine has its name and key, its clock or its saved state was set back, or old frames are replayed; switch that machine off, or correct the clock and restart the node`,
+          `${node.name} sends generation ${generation} after ${node.generation}: a second machine has its name and key, its clock or its saved state was set back, or old packets are replayed; switch that machine off, or correct the clock and restart the node`,
         );
         this.outbox.event("message.replayed", {
           node: node.name,

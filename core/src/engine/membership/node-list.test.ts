@@ -112,7 +112,7 @@ describe("a node is deleted", () => {
     edit(target, { kind: "add", nodes: ["newcomer"] }, 2210);
     expect(answer(edit(target, { kind: "delete", nodes: ["cluster2"] }, 2211))).toMatchObject({
       ok: false,
-      reason: "newcomer is not heard, and cannot be informed; start it, or restore the connection",
+      reason: "newcomer is unreachable, and cannot be informed; start it, or restore the connection",
     });
   });
 

@@ -27,7 +27,7 @@ export class NodeList {
   private readonly reinstated: readonly string[];
   /** Nodes that were removed from this node's configuration. A peer that still has them must not add them again. */
   private unconfigured: readonly string[] = [];
-  /** Since when each deleted node is heard again. */
+  /** Since when each deleted node is reachable again. */
   private readonly heardDeleted = new Map<string, number>();
 
   constructor(
@@ -302,10 +302,10 @@ function objectionToDeleting(nodes: readonly string[], roster: Roster): string |
     if (node === undefined) return `there is no node ${name}`;
     // A node that has only just started cannot tell yet whether a peer runs.
     if (node.isLive() || (node.state === "init" && roster.own.state !== "active"))
-      return `${name} is not dead; stop it first`;
+      return `${name} is not offline; stop it first`;
   }
   const absent = roster.peers.find((peer) => !nodes.includes(peer.name) && !peer.isLive());
   return absent === undefined
     ? undefined
-    : `${absent.name} is not heard, and cannot be informed; start it, or restore the connection`;
+    : `${absent.name} is unreachable, and cannot be informed; start it, or restore the connection`;
 }

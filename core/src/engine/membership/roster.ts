@@ -157,7 +157,7 @@ export const DEFAULT_WEIGHT = 100;
 
 export class NodeRecord {
   state: NodeState = "init";
-  reason = "not heard yet";
+  reason = "no heartbeat yet";
   generation = 0;
   dialect: NodeView["dialect"] = "unknown";
   uuid: Uint8Array | undefined;
@@ -186,7 +186,7 @@ export class NodeRecord {
   constructor(
     readonly name: string,
     readonly kind: NodeKind,
-    /** Silence after which the node is dead. Normal nodes announce their own value. */
+    /** Silence after which the node is offline. Normal nodes announce their own value. */
     public deadMs: number,
     linkNames: readonly string[],
     /** Remainder of the sequence numbers that are acknowledged. */
@@ -261,7 +261,7 @@ export class NodeRecord {
   }
 }
 
-/** What decides when a silent node is dead. A node that was late itself extends the time for all others by its own delay. */
+/** What decides when an unreachable node is dead. A node that was late itself extends the time for all others by its own delay. */
 export interface JudgingContext {
   readonly startedAtMs: number;
   readonly timings: MembershipTimings;
@@ -270,7 +270,7 @@ export interface JudgingContext {
   readonly awaitsPeers: boolean;
 }
 
-/** When the node is dead if it stays silent; Infinity when it is dead already. */
+/** When the node is offline if it stays silent; Infinity when it is dead already. */
 function deathAtMs(node: NodeRecord, context: JudgingContext): number {
   if (node.state === "dead") return Number.POSITIVE_INFINITY;
   const initialMs = (node.knownSinceMs ?? context.startedAtMs) + context.timings.initialDeadMs;

@@ -98,7 +98,7 @@ export class Order {
     const isPrimary = this.promotionsOf(name).some((one) => one.runner.state() !== "stopped");
     return node === undefined || isPrimary
       ? undefined
-      : because("stop-order", [name, node], `the copy on ${node} has not been demoted yet`);
+      : because("stop-order", [name, node], `the replica on ${node} has not been demoted yet`);
   }
 
   /**

@@ -80,7 +80,7 @@ export interface NodeReport {
   readonly pings: number;
   /** The node is isolated and has stopped its groups. */
   readonly alone?: boolean;
-  /** Nodes that the reporting node does not hear. */
+  /** Nodes that the reporting node does not reach. */
   readonly unheard?: readonly string[];
   /** Owners of stateless groups whose heartbeats are late at the reporting node. Absent: it runs 1.2, or is an arbiter. */
   readonly late?: readonly string[];
@@ -149,7 +149,7 @@ export function runsThere({ state }: GroupReport): boolean {
 }
 
 /**
- * What a node passes on to owners that wait to start a group: which of the nodes that the owner does not hear have confirmed its claim and stopped the
+ * What a node passes on to owners that wait to start a group: which of the nodes that the owner does not reach have confirmed its claim and stopped the
  * group. `groups` is this node's own report, and names the claims. `reports` are those of its peers.
  */
 export function relayedStops(
@@ -180,7 +180,7 @@ export function encodeReport(report: NodeReport): ByteString {
   return text.length <= LIMITS.reportBytes ? text : encode(report, false);
 }
 
-/** What every status message says in place of the report: the nodes that this one does not hear, which may have to stop their groups in time. */
+/** What every status message says in place of the report: the nodes that this one does not reach, which may have to stop their groups in time. */
 export function encodeBrief({ unheard = [] }: NodeReport): ByteString {
   const text = byteJson({ v: BRIEF_VERSION, unheard });
   return text.length <= LIMITS.briefBytes ? text : byteJson({ v: BRIEF_VERSION });

@@ -150,7 +150,7 @@ describe("starting a group", () => {
     expect(start(false)).toEqual({ wish: "run" });
     expect(start(true)).toEqual({
       wish: "stop",
-      waiting: "cluster1 must be fenced first: it may have started the group meanwhile",
+      waiting: "cluster1 must be fenced first, because it may have started the group meanwhile",
     });
   });
 
@@ -164,7 +164,7 @@ describe("starting a group", () => {
     const at = (nowMs: number) => decideGroup(facts({ isOld: true }), world({ peers, nowMs }));
     expect(at(5000)).toEqual({
       wish: "stop",
-      waiting: "cluster1 is heard again, and may have taken it over",
+      waiting: "cluster1 is reachable again, and may have taken it over",
       againAtMs: 5200,
     });
     expect(at(5200)).toEqual({ renews: true, wish: "stop" });

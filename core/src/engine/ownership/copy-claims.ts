@@ -3,7 +3,7 @@ import { type GroupSpec, nameInInstance } from "../../ports/index.js";
 
 const PROMOTED = "!promoted";
 
-/** `place` is the number of the copy on its node, counted from 1. */
+/** `place` is the number of the replica on its node, counted from 1. */
 export function copyKey(group: string, node: string, place: number): string {
   return nameInInstance(`${group}@${node}`, place);
 }
@@ -13,7 +13,7 @@ export function promotionKey(group: string, place: number): string {
   return nameInInstance(`${group}${PROMOTED}`, place);
 }
 
-/** The number of the copy on its node, counted from 1. */
+/** The number of the replica on its node, counted from 1. */
 export function placeOf({ key, copyOf = "", home }: Omit<GroupSpec, "resources">): number {
   const rest = key.slice(`${copyOf}@${home}.`.length);
   return rest === "" ? 1 : Number(rest);
@@ -25,7 +25,7 @@ export function promotedBy(key: string): string | undefined {
   return at < 0 ? undefined : key.slice(0, at);
 }
 
-/** Clients are connected to the promoted copy itself, and change its data. Not so if its agents only elect a node, as `track` does. */
+/** Clients are connected to the promoted instance itself, and change its data. Not so if its agents only elect a node, as `track` does. */
 export function holdsData({ resources }: GroupSpec): boolean {
   return resources.some(({ canPromote, canHandOver }) => canPromote === true && canHandOver !== true);
 }

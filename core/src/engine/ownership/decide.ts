@@ -4,7 +4,7 @@
 //    Of a former owner that only other nodes hear, one of those must report the same.
 // 3. An owner that leaves, fails, or reaches fewer ping nodes claims the group for another node.
 // 4. When the owner of a claim is gone, the first suitable node claims the group for itself.
-// 5. If two nodes run a group, the one that its peer cannot hear stops it; if they hear each other, the one with the lower claim does.
+// 5. If two nodes run a group, the one that its peer cannot reach stops it; if they hear each other, the one with the lower claim does.
 // 6. A node that was isolated, suspended or restarted renews its claim before it starts the group, so that older confirmations do not count.
 // 7. A stateless group may be claimed before its owner is dead, and then starts without that node's confirmation (early-takeover.ts).
 // 8. Without a quorum or a fence to rely on, a node takes nothing from a dead owner that still answers for an address (suspicion.ts).
@@ -72,7 +72,7 @@ function unlessReturning(claim: NextClaim, group: GroupFacts, world: World): Nex
   if (claim.owner !== undefined && claim.owner === group.takenFrom) return undefined;
   const peer = peerOf(world, owner);
   if (peer === undefined || !isAlone(peer)) return claim;
-  return { waiting: because("isolation", [owner], `${owner} is heard again, and may regain its quorum`) };
+  return { waiting: because("isolation", [owner], `${owner} is reachable again, and may regain its quorum`) };
 }
 
 /** No group starts while a node must be fenced, and a watchdog takes its time. So a group that is served does not move until then. */
@@ -102,7 +102,11 @@ function mustRenew({ isOld, runningHere }: GroupFacts, world: World): boolean {
 function decideRenewal({ peers, nowMs }: World): Decision {
   const peer = peers.find((one) => isLive(one) && !isAlone(one) && nowMs < (one.currentFromMs ?? nowMs));
   if (peer?.currentFromMs === undefined) return { renews: true, wish: "stop" };
-  const waiting = because("unheard", [peer.name], `${peer.name} is heard again, and may have taken it over`);
+  const waiting = because(
+    "unheard",
+    [peer.name],
+    `${peer.name} is reachable again, and may have taken it over`,
+  );
   return { wish: "stop", waiting, againAtMs: peer.currentFromMs };
 }
 
@@ -111,7 +115,7 @@ function isolated({ standing }: World): Reason {
 }
 
 /**
- * A peer that also runs the group and does not hear this node. It would never learn of a claim made here, so this node must be the one that stops.
+ * A peer that also runs the group and does not reach this node. It would never learn of a claim made here, so this node must be the one that stops.
  */
 function ownerNotHearingThisNode(group: GroupFacts, world: World): Peer | undefined {
   return world.peers.find((peer) => runsWithoutHearing(group, peer));
@@ -128,14 +132,14 @@ function decideUnheard(group: GroupFacts, { name, deafFromMs = 0 }: Peer, world:
   if (world.nowMs < untilMs)
     return {
       wish: "run",
-      waiting: because("unheard", [name], `${name} runs it too, and has not heard this node yet`),
+      waiting: because("unheard", [name], `${name} runs it too, and has had no heartbeat from this node yet`),
       againAtMs: untilMs,
     };
   if (group.conflict !== undefined) return { yieldTo: group.conflict.claim, wish: "stop" };
   return {
     claim: {
       owner: name,
-      why: because("unheard", [name, world.self], `it stayed on ${name}, which did not hear ${world.self}`),
+      why: because("unheard", [name, world.self], `it stayed on ${name}, which did not reach ${world.self}`),
     },
     wish: "stop",
   };
@@ -188,7 +192,7 @@ export function takeoverBlocker(group: GroupFacts, gone: Reason, world: World): 
   const againAtMs = (group.secondHandAtMs ?? -Infinity) + LIMITS.secondHandClaimMs;
   const hasLeft = owner !== undefined && peerOf(world, owner)?.stopped === true;
   if (world.nowMs < againAtMs && !hasLeft)
-    return { waiting: joined(`${gone.text} here, and another node has heard it claim`, gone), againAtMs };
+    return { waiting: joined(`${gone.text} here, and another node has seen it claim`, gone), againAtMs };
   return takenElsewhere(group, world);
 }
 
@@ -202,11 +206,11 @@ export function rivalFor(
   const [rival] = isFree ? rivals : [];
   return rival === undefined
     ? undefined
-    : because("fencing", [rival], `${rival} must be fenced first: it may start the group too`);
+    : because("fencing", [rival], `${rival} must be fenced first, because it may start the group too`);
 }
 
 /**
- * A node that has never heard a peer cannot tell whether it is alone, has the wrong key, or is behind a closed firewall. Before it claims a group it
+ * A node that has never reached a peer cannot tell whether it is alone, has the wrong key, or is behind a closed firewall. Before it claims a group it
  * asks the network whether another host already uses the group's addresses.
  */
 function takenElsewhere({ elsewhere, isStateless, hasRun }: GroupFacts, world: World): NextClaim {
@@ -216,7 +220,7 @@ function takenElsewhere({ elsewhere, isStateless, hasRun }: GroupFacts, world: W
       waiting: because(
         "elsewhere",
         [],
-        "this node has never heard a peer, and asks the network whether another host serves it",
+        "this node has never reached a peer, and asks the network whether another host serves it",
       ),
       asks: true,
     };
@@ -237,7 +241,7 @@ function takenElsewhere({ elsewhere, isStateless, hasRun }: GroupFacts, world: W
   const waiting = because(
     "elsewhere",
     [],
-    `${held}, and this node has never heard a peer: it is not started here while another host answers; this node asks again every few seconds`,
+    `${held}, and this node has never reached a peer, so it waits until that host has gone`,
   );
   return world.nowMs < againAtMs ? { waiting, againAtMs } : { waiting, asks: true };
 }
@@ -248,10 +252,10 @@ export function ownerGone(group: GroupFacts, world: World): Reason | undefined {
   if (owner === undefined) return because("first-start", [], "first start");
   const peer = peerOf(world, owner);
   if (peer === undefined) return because("node-lost", [owner], `${owner} is not a node of this cluster`);
-  if (peer.state === "dead") return because("node-lost", [owner], `${owner} is dead`);
+  if (peer.state === "dead") return because("node-lost", [owner], `${owner} is offline`);
   if (peer.state === "init") return undefined;
   if (isAloneForLong(peer, world))
-    return because("node-lost", [owner], `${owner} hears no peer, and has stopped it`);
+    return because("node-lost", [owner], `${owner} reaches no peer, and has stopped it`);
   const report = peer.report;
   if (report === undefined || !report.ready) {
     // A node that is leaving hands its groups over itself. A node that has restarted no longer runs what it had before.
@@ -261,12 +265,12 @@ export function ownerGone(group: GroupFacts, world: World): Reason | undefined {
       ? because("node-restarted", [owner], `${owner} has restarted`)
       : undefined;
   }
-  // A peer that cannot hear this node would retry the start, and run the group beside the new owner.
+  // A peer that cannot reach this node would retry the start, and run the group beside the new owner.
   const failed = report.groups.get(group.key)?.failed === true && !runsWithoutHearing(group, peer);
   return failed ? because("failed", [owner], `it failed on ${owner}`) : undefined;
 }
 
-/** A node that held the group, and that this node cannot hear but another node can. */
+/** A node that held the group, and that this node cannot reach but another node can. */
 export function mayRunUnheard(
   { holders }: GroupFacts,
   world: World,
@@ -298,7 +302,7 @@ function mayRunStuck({ cannotStopOn }: GroupFacts, world: World): Reason | undef
   return because(
     "fencing",
     [name],
-    `${name} could not stop it, and is dead: it may still run there; when that machine is off, run ${advised`systole fence confirm ${name}`}`,
+    `${name} could not stop it and is offline, so it may still run there; when that machine is off, run ${advised`systole fence confirm ${name}`}`,
   );
 }
 
@@ -308,12 +312,12 @@ function mayRunUnreadable(world: World): Reason | undefined {
       return because(
         "unheard",
         [name],
-        `${name} sends frames that this node cannot open (${reason}), so it may run there; give both the same keys and \`security\`, or run \`systole takeover\` if it runs nothing`,
+        `${name} sends packets that this node cannot open (${reason}), so it may run there; give both the same keys and \`security\`, or run \`systole takeover\` if it runs nothing`,
       );
   return undefined;
 }
 
-/** The part of `startBlocker` that concerns nodes which this node does not hear, apart from their fences. */
+/** The part of `startBlocker` that concerns nodes which this node does not reach, apart from their fences. */
 export function unheardBlocker(group: GroupFacts, world: World): Reason | undefined {
   const hasStopped = (holder: string): boolean =>
     world.peers.some(({ report }) => report && relaysStop(report, holder, group.key, group.claim));
@@ -327,7 +331,7 @@ export function unheardBlocker(group: GroupFacts, world: World): Reason | undefi
     return because(
       "fencing",
       [rival],
-      `${rival} must be fenced first: it may have started the group meanwhile`,
+      `${rival} must be fenced first, because it may have started the group meanwhile`,
     );
   return undefined;
 }
@@ -345,7 +349,7 @@ function startBlocker(group: GroupFacts, world: World): Reason | undefined {
       return because("node-joining", [name], `${name} has not reported its groups yet`);
     if (reported.state !== "stopped")
       return because("unheard", [name], `${name} has not stopped it yet (${reported.state})`);
-    // An isolated peer that cannot hear this node cannot confirm the claim. It starts nothing before this node has confirmed a newer claim
+    // An isolated peer that cannot reach this node cannot confirm the claim. It starts nothing before this node has confirmed a newer claim
     // (`mustRenew`). `deafFromMs` gives a peer that has just come back time to hear this node.
     const cannotKnow = isAlone(peer) && world.nowMs >= (peer.deafFromMs ?? Number.POSITIVE_INFINITY);
     if (!cannotKnow && !sameClaim(reported.claim, group.claim))

@@ -1,5 +1,5 @@
 // The early takeover: the next node claims a stateless group while its owner is only suspected (suspicion.ts), answers for the addresses, and forwards
-// older connections to the owner. If the owner returns, it falls silent and drains (planned-change.ts), so a wrong suspicion costs a planned move.
+// older connections to the owner. If the owner returns, it falls silent and drains (planned-change.ts), so a wrong suspicion costs a switchover.
 //
 //   the claim       is made when                                                      and then
 //   `node-late`     the owner is silent, and this node is next by the placement       the group starts without the owner's confirmation

@@ -3,7 +3,7 @@
 // again; it saves the promise and publishes it, and the remaining node continues without a quorum.
 //
 // The promise includes the node's vote, so that the last of three nodes keeps its majority. No vote counts on two sides:
-// 1. It counts for the side that has all the nodes to which it was given, and only from the goodbye until the node is heard again.
+// 1. It counts for the side that has all the nodes to which it was given, and only from the goodbye until the node is reachable again.
 // 2. Until the promise ends, the node reports all other nodes as unheard, so they cannot count it.
 import { type Message, type NodeView, type PolicyInit, textField, textMessage } from "../../ports/index.js";
 import type { Promises } from "../isolation/promises.js";
@@ -62,7 +62,7 @@ export class GivingWay {
     if (to.includes(this.self)) this.by.set(from, to);
   }
 
-  /** A peer hears that node again, and may have released it from its promise. */
+  /** A peer learns that node again, and may have released it from its promise. */
   returned(node: string): void {
     this.by.delete(node);
   }

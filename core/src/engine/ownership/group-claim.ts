@@ -55,7 +55,7 @@ export class GroupClaim {
   isAdopted = false;
   /** The group runs only until the groups that start after it have stopped. */
   private comesDown = false;
-  /** When the claim was heard from a node other than its owner, if the owner itself was not heard with it since. That other node hears the owner. */
+  /** When the claim was heard from a node other than its owner, if the owner itself was unreachable with it since. That other node hears the owner. */
   private secondHandAtMs: number | undefined;
   /** Other nodes that may run the group: they held a claim, and have not reported since that they stopped it. */
   private readonly holders = new Set<string>();
@@ -69,7 +69,7 @@ export class GroupClaim {
     public spec: GroupSpec,
     readonly runner: Runner,
     public elsewhere: Elsewhere,
-    /** New claims get a higher epoch than this. A claim at or below it is old: a node that was not heard since may have made a higher one. */
+    /** New claims get a higher epoch than this. A claim at or below it is old: a node that was unreachable since may have made a higher one. */
     private epochFloor: number,
     /** The group was removed from the configuration. It is stopped, whatever is claimed, and then forgotten. */
     readonly isRetired = false,
@@ -392,7 +392,7 @@ export interface GroupFacts {
   readonly key: string;
   readonly home: string;
   readonly claim: Claim;
-  /** The claim was made before this node restarted, or before it was isolated. A node that was not heard since may have taken the group. */
+  /** The claim was made before this node restarted, or before it was isolated. A node that was unreachable since may have taken the group. */
   readonly isOld: boolean;
   readonly isStateless?: boolean;
   /** This node has known a claim on the group, perhaps before it restarted. */

@@ -67,7 +67,7 @@ export class OwnNetwork {
     return this.init.policy.checksOutside === true || nodes.some(({ state }) => state === "ping");
   }
 
-  /** Whether others have been reached since `dueMs`, and do not hear `owner` either. Begins a check if that takes one, and `mayCheck`. */
+  /** Whether others have been reached since `dueMs`, and do not reach `owner` either. Begins a check if that takes one, and `mayCheck`. */
   confirms(
     owner: string,
     dueMs: number,

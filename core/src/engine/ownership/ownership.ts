@@ -518,7 +518,7 @@ class GroupDecisions {
   }
 }
 
-/** Now or soon. That does not hold for a joining node, which hears no peer at first. */
+/** Now or soon. That does not hold for a joining node, which reaches no peer at first. */
 function mayRunElsewhere(group: GroupClaim, { active, standing }: World): boolean {
   return group.isContested() || (active && !standing.serves);
 }

@@ -60,7 +60,7 @@ export class SilentNodes {
     if (standing.take !== "after a fence" || !wanting) return;
     for (const node of standing.missing) {
       const race = this.raceAgainst(node, nodes);
-      // A node that was never heard owns nothing that could be taken. For a node that is only missing, its last report does not prove that it runs
+      // A node that was never reachable owns nothing that could be taken. For a node that is only missing, its last report does not prove that it runs
       // nothing.
       if (race === undefined) continue;
       this.fences.died({ ...race, idle: false }, nowMs);
@@ -68,7 +68,7 @@ export class SilentNodes {
     }
   }
 
-  /** A missing node that is heard again before it counts as dead is not fenced. */
+  /** A missing node that is reachable again before it counts as offline is not fenced. */
   private cancelFences({ missing }: Standing): void {
     for (const node of this.feared) {
       if (missing.includes(node)) continue;

@@ -279,7 +279,7 @@ export class Suspicion {
       watch.askAtMs = nowMs + this.pauseWhileHeardMs(watch);
   }
 
-  /** A round has ended while the peer is not heard. */
+  /** A round has ended while the peer is unreachable. */
   private judge(name: string, watch: Watch, absence: Absence, round: Round, nowMs: number): void {
     const { keepaliveMs, deadMs = 0 } = this.init.policy;
     const results = round.results.map(([, result]) => result);
@@ -359,7 +359,7 @@ function whyHeldBack(name: string, { last, proven }: Absence, nowMs: number): Re
     return because("elsewhere", [name], `this node asks whether ${name} still serves it`);
   const proof = last.proof ?? (proven !== undefined && nowMs < proven.untilMs ? proven.proof : undefined);
   if (proof === undefined) return undefined;
-  const text = `${name} is not heard, but ${proof}; check that the firewalls of both nodes let heartbeats pass`;
+  const text = `${name} is unreachable, but ${proof}; check that the firewalls of both nodes let heartbeats pass`;
   return because("elsewhere", [name], text);
 }
 

@@ -38,7 +38,7 @@ export function viewOf(
   );
   const calm =
     held === undefined
-      ? "every group is where it should be"
+      ? "no change is under way"
       : `${held.spec.key} waits for the end of the maintenance to start on ${held.claim.owner}`;
   const rest = !world.standing.serves
     ? world.standing.why
@@ -67,9 +67,13 @@ export function withPastReasons(view: PolicyView, nodes: readonly NodeView[]): P
   const isOnline = ({ name, state }: NodeView): boolean => state === "active" && !view.record?.modes[name];
   const online = new Set(nodes.filter(isOnline).map(({ name }) => name));
   const groups = view.groups.map((group) => {
-    const { state, why, obstacles = [] } = group;
-    const fit = (name: string): boolean => online.has(name) && !obstacles.some(({ node }) => node === name);
-    return state === "started" ? { ...group, why: inRetrospect(why, fit) } : group;
+    const { state, owner, cause, about: [node = ""] = [], obstacles = [], failures = [] } = group;
+    if (state !== "started" || cause === undefined || node === owner) return group;
+    const isFit = online.has(node) && ![...obstacles, ...failures].some((one) => one.node === node);
+    // A node stops only for a moment, whatever it does afterwards.
+    const hasStopped = cause === "node-mode" && node !== "" && !view.record?.modes[node];
+    const why = isFit || hasStopped ? inRetrospect(cause, node) : undefined;
+    return why === undefined ? group : { ...group, why };
   });
   return { ...view, groups };
 }

@@ -13,7 +13,7 @@ export function standsBy(group: GroupClaim, facts: GroupFacts, world: World, dir
   if (facts.down !== undefined || facts.failedAtMs !== undefined) return false;
   if (claim.owner === world.self)
     return runner.standby.isOn && director.runBlocker(facts, world) === undefined;
-  // A new daemon goes on as the last one did until it has heard its peers.
+  // A new daemon goes on as the last one did until it has reached its peers.
   if (!world.active || world.peers.some(isUnreported)) return runner.standby.isOn;
   const isQuiet = world.suspects?.get(claim.owner)?.isQuiet === true;
   const isWanted = spec.warm ?? (isQuiet || world.standing.missing.includes(claim.owner));

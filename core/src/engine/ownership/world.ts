@@ -22,7 +22,7 @@ export interface Peer {
   readonly report: NodeReport | undefined;
   /** Since when it reports that it is isolated and has stopped its groups. Undefined: it does not. */
   readonly aloneSinceMs?: number;
-  /** It reports that it does not hear this node, which counts from this time on. Undefined: it does not report that. */
+  /** It reports that it does not reach this node, which counts from this time on. Undefined: it does not report that. */
   readonly deafFromMs?: number;
   /** A partition has healed. Until this time its reports may be old ones, which a medium such as TCP has kept. */
   readonly currentFromMs?: number;
@@ -30,7 +30,7 @@ export interface Peer {
   readonly misses?: ReadonlySet<string>;
 }
 
-/** What the probes of a peer's addresses say while the peer is not heard on time. */
+/** What the probes of a peer's addresses say while the peer is unreachable on time. */
 export interface Suspect {
   /** No address has answered since the peer became late, in at least one round. */
   readonly isQuiet: boolean;
@@ -64,9 +64,9 @@ export interface World {
   readonly mustBeFenced: ReadonlySet<string>;
   /** Dead nodes that are not fenced and could take the same groups as this node, even if they owned none. Empty when a quorum prevents that. */
   readonly rivals: ReadonlySet<string>;
-  /** By peer that may run groups although it is not heard: why its frames cannot be opened. Undefined: none, or the quorum keeps it from serving. */
+  /** By peer that may run groups although it is unreachable: why its frames cannot be opened. Undefined: none, or the quorum keeps it from serving. */
   readonly unreadable?: ReadonlyMap<string, string> | undefined;
-  /** By peer that is not heard on time: what its addresses say. Absent: there is none. */
+  /** By peer that is unreachable on time: what its addresses say. Absent: there is none. */
   readonly suspects?: ReadonlyMap<string, Suspect> | undefined;
   /** What isolation permits this node to do. */
   readonly standing: Standing;
@@ -168,7 +168,7 @@ export function unheardAmong(nodes: readonly NodeView[]): readonly string[] {
     .map(({ name }) => name);
 }
 
-/** The last report of each peer, and since when peers report that they are isolated or do not hear certain nodes. */
+/** The last report of each peer, and since when peers report that they are isolated or do not reach certain nodes. */
 export class PeerReports {
   private readonly last = new Map<string, NodeReport>();
   private readonly heardSinceMs = new Map<string, number>();
@@ -176,12 +176,12 @@ export class PeerReports {
   private readonly deafFromMs = new Map<string, number>();
   /** Peers that could take groups and no longer do: they are leaving. */
   readonly leaving = new Set<string>();
-  /** Per peer, the nodes that it does not hear, and when each of those has stopped its groups at the latest. */
+  /** Per peer, the nodes that it does not reach, and when each of those has stopped its groups at the latest. */
   private readonly missedFromMs = new Map<string, ReadonlyMap<string, number>>();
   /** A node reports a missing peer before it considers it dead; the missing peer may run its groups until then. */
   private readonly toldEarlierMs: number;
   private laggingSinceMs: number | undefined;
-  /** Until then a peer that does not hear this node may only have missed it while it hung. */
+  /** Until then a peer that does not reach this node may only have missed it while it hung. */
   private excusedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly init: Pick<PolicyInit, "self" | "keepaliveMs" | "deadMs" | "quorum">) {
@@ -213,7 +213,7 @@ export class PeerReports {
     return before;
   }
 
-  /** Also called while the peer's report is incomplete: a peer that does not hear this node cannot be asked for the rest. Undefined: unknown. */
+  /** Also called while the peer's report is incomplete: a peer that does not reach this node cannot be asked for the rest. Undefined: unknown. */
   hearUnheard(from: string, unheard: readonly string[] | undefined, nowMs: number): void {
     if (unheard === undefined) return;
     if (!unheard.includes(this.init.self)) this.deafFromMs.delete(from);
@@ -222,7 +222,7 @@ export class PeerReports {
   }
 
   /**
-   * This node has sent nothing for `awayMs`. The reports that have waited for it say that it is not heard, so its peers get a keepalive to correct
+   * This node has sent nothing for `awayMs`. The reports that have waited for it say that it is unreachable, so its peers get a keepalive to correct
    * that. If they do not, it still has time to stop its groups before they take them over.
    */
   wasAway(awayMs: number, nowMs: number): void {
@@ -310,7 +310,7 @@ export class PeerReports {
   }
 
   /**
-   * Peers that do not hear this node. Peers that are starting get time to hear it; but if a ready peer has lost this node, a starting peer that does
+   * Peers that do not reach this node. Peers that are starting get time to hear it; but if a ready peer has lost this node, a starting peer that does
    * not hear it either counts at once.
    */
   notHearingThisNode(nowMs: number): ReadonlySet<string> {
@@ -362,7 +362,7 @@ function hasKeys(map: ReadonlyMap<string, unknown>, names: readonly string[]): b
   return true;
 }
 
-// Nodes that this node does not hear, but a peer does: they live and may run groups. When the peer no longer hears such a node either, it may still
+// Nodes that this node does not reach, but a peer does: they live and may run groups. When the peer no longer hears such a node either, it may still
 // run groups, whatever was known about it before.
 
 /** A dead node that a peer still hears, or heard a moment ago. Undefined when no peer is known to hear it. */
@@ -372,7 +372,7 @@ export function heardElsewhere(node: string, world: World): Reason | undefined {
   const hearer = world.peers.find((other) => hearsOthers(other) && other.misses?.has(node) !== true);
   return hearer === undefined
     ? undefined
-    : because("unheard", [hearer.name, node], `${hearer.name} hears ${node}, which this node cannot hear`);
+    : because("unheard", [hearer.name, node], `${hearer.name} reaches ${node}, which this node cannot reach`);
 }
 
 /** Includes peers that are leaving: while a resource there cannot be stopped they stay, and hear the others. */

@@ -22,12 +22,12 @@ export function coordinatorOf(world: World): string | undefined {
   return best;
 }
 
-/** The node that may change the cluster record. Undefined: this node knows none. */
+/** The node that may change the cluster state. Undefined: this node knows none. */
 export function writerOf(coordinator: string | undefined, { self, standing }: World): string | undefined {
   return coordinator === self && standing.take === "no" ? undefined : coordinator;
 }
 
-/** The nodes that can take groups, each with the nodes that it does not hear. */
+/** The nodes that can take groups, each with the nodes that it does not reach. */
 function hearersIn(world: World): ReadonlyMap<string, readonly string[]> {
   const hearers = new Map<string, readonly string[]>();
   if (world.active && !world.leaving && world.standing.serves) {

@@ -1,5 +1,5 @@
 // A placement decides where groups run; whatever it decides, ownership prevents two nodes from running one group. There is always exactly one: home/
-// or scores/. This is what both share: the cluster record, the requests that change it, the configuration in it, and attributes.
+// or scores/. This is what both share: the cluster state, the requests that change it, the configuration in it, and attributes.
 import { nameOfVoter } from "../record/voters.js";
 import { eventEffect } from "../../events/index.js";
 import {
@@ -67,7 +67,7 @@ export interface Owned {
 
 interface PlacementStrategyInit extends PolicyInit {
   /**
-   * The field of status messages, and the key in the saved state. Each placement has its own, so that a cluster that changes its policy does not go
+   * The field of heartbeats, and the key in the saved state. Each placement has its own, so that a cluster that changes its policy does not go
    * on with a configuration that was agreed on for the other.
    */
   readonly names: { readonly field: string; readonly saved: string };
@@ -294,7 +294,7 @@ export abstract class PlacementStrategy implements RecordFacts {
     return input.kind !== "message.delivered" || !isAboutRecord(input.message);
   }
 
-  /** Fields about placement in this node's status messages. */
+  /** Fields about placement in this node's heartbeats. */
   published(): Readonly<Record<string, string>> {
     const { settled, follows } = this;
     const said = {
@@ -412,7 +412,7 @@ function rulesFor(nodes: readonly string[], groups: readonly GroupSpec[]): Place
 }
 
 /**
- * The configuration that the cluster has agreed on is stored as text in the cluster record. The host reads it and reconfigures this node. Until then
+ * The configuration that the cluster has agreed on is stored as text in the cluster state. The host reads it and reconfigures this node. Until then
  * this node starts no groups and decides nothing for others.
  */
 class AgreedConfiguration {

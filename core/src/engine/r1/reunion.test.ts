@@ -1,4 +1,4 @@
-// Two nodes that could not hear each other, or only in one direction, meet again: this node asks what the peer holds before it acts.
+// Two nodes that could not reach each other, or only in one direction, meet again: this node asks what the peer holds before it acts.
 import { expect, test } from "vitest";
 import { alone, ask, both, HeartbeatPeer } from "./testkit/heartbeat-peer.js";
 

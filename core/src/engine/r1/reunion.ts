@@ -37,7 +37,7 @@ import { acquireForeign, acquireOwn, isStarting, probe } from "./startup.js";
 import { askForTakeover, endHandover } from "./leaving.js";
 import { R1_TIMINGS } from "./state.js";
 
-/** A peer is heard again after it was dead or has restarted. `ready`: it is active already. */
+/** A peer is reachable again after it was dead or has restarted. `ready`: it is active already. */
 export function peerReturned(ctx: R1Context, node: string, reason: string, ready: boolean): void {
   const { state } = ctx;
   state.otherStable = false;
@@ -65,7 +65,7 @@ function restartStarting({ state, nowMs }: R1Context): void {
   state.startingAgainAtMs = nowMs;
 }
 
-/** The peer declares this node dead and has taken all groups. It does not hear this node, or did not for a while. */
+/** The peer declares this node dead and has taken all groups. It does not reach this node, or did not for a while. */
 export function declaredDead(ctx: R1Context, position: Position | undefined): void {
   const { state } = ctx;
   if (state.phase === "shutdown") return;

@@ -151,7 +151,7 @@ export function startupTimers(ctx: R1Context): void {
   if (state.phase === "starting" && activePeer(ctx) !== undefined) send(ctx, startingMessage());
 }
 
-/** The peer may be isolated and may have taken the groups that this node has not claimed. Soon it is heard again, or declared dead. */
+/** The peer may be isolated and may have taken the groups that this node has not claimed. Soon it is reachable again, or declared dead. */
 function isPeerSilent(ctx: R1Context): boolean {
   const heardAtMs = activePeerView(ctx)?.heardAtMs;
   return heardAtMs !== undefined && ctx.nowMs - heardAtMs > 2 * ctx.init.keepaliveMs;

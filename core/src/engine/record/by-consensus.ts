@@ -160,7 +160,7 @@ export class ByConsensus {
     return isKnown && isMajority(this.taken?.voters ?? {}, holders);
   }
 
-  /** This node's next change deletes by force exactly the members that are not heard. */
+  /** This node's next change deletes by force exactly the members that are unreachable. */
   isForcing(): boolean {
     const { own, around, copy } = this.init;
     const next = own.next();
@@ -220,7 +220,7 @@ export class ByConsensus {
       if (witness?.failure !== undefined) return `${name}: ${witness.failure.failure}`;
       if (node?.isFailing === true) return `${name} cannot write to its state directory`;
       const { report } = witness ?? node ?? {};
-      if (report === undefined) return `${name} is not heard`;
+      if (report === undefined) return `${name} is unreachable`;
       if (witness === undefined && name !== around.self && !around.situation.reached.includes(name))
         return `${name} is cut off from ${around.self}`;
       return report.id === id ? undefined : `${name} has lost its state`;

@@ -13,7 +13,7 @@ function wish(kind: "move" | "ban", node: string, more: Partial<RecordedWish> = 
   return { kind: "wish", wish: { kind, group: "web", node, ...more } };
 }
 
-describe("a change of the cluster record", () => {
+describe("a change of the cluster state", () => {
   it.each<[string, RecordChange]>([
     ["a mode", { kind: "mode", node: "alpha", mode: "standby" }],
     ["maintenance", { kind: "maintenance", on: true }],

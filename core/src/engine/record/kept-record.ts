@@ -1,4 +1,4 @@
-// The form in which a node saves and sends the cluster record, with the data that is needed to merge it with other copies.
+// The form in which a node saves and sends the cluster state, with the data that is needed to merge it with other copies.
 import { type ClusterRecord, EMPTY_RECORD, type RecordStamp, isRecord } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
 import { attempt, count, fields, listOf, mapOf, name, object, type Read, text } from "../read-json.js";

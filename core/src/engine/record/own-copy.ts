@@ -1,4 +1,4 @@
-// This node's copy of the cluster record. Moves and bans with a time limit expire here: each node counts from the moment when it learned of them.
+// This node's copy of the cluster state. Moves and bans with a time limit expire here: each node counts from the moment when it learned of them.
 import type { ClusterRecord, RecordedWish, RecordStamp } from "../../ports/index.js";
 import { type KeptRecord, NOTHING_KEPT, stampOf } from "./kept-record.js";
 import { wishKey } from "./settings.js";

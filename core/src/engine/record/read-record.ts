@@ -1,4 +1,4 @@
-// Parses a cluster record, and changes to it, from a disk or from another node. Invalid data is refused with the place of the error.
+// Parses a cluster state, and changes to it, from a disk or from another node. Invalid data is refused with the place of the error.
 import type {
   ClusterRecord,
   MemberChange,

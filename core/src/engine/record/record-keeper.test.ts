@@ -30,7 +30,7 @@ function versions(nodes: Keepers): readonly number[] {
   return NODES.filter((name) => nodes.isUp(name)).map((name) => nodes.keeper(name).stamp().version);
 }
 
-describe("the cluster record", () => {
+describe("the cluster state", () => {
   it("is empty at first", () => {
     const nodes = running();
     expect(nodes.keeper("bravo").record()).toEqual(EMPTY_RECORD);

@@ -1,4 +1,4 @@
-// The cluster record on one node: what the cluster must not forget. Read this file first. The nodes agree on it in one of two ways, and change between
+// The cluster state on one node: what the cluster must not forget. Read this file first. The nodes agree on it in one of two ways, and change between
 // them by themselves: by-consensus.ts where there is a majority, by-merging.ts elsewhere. docs/record.md states what each guarantees.
 import { eventEffect } from "../../events/index.js";
 import {
@@ -397,15 +397,15 @@ export class RecordKeeper {
     ];
     const lack = consensus.hasBegun()
       ? "this node does not reach a majority of the voters"
-      : "the cluster record cannot be changed now";
+      : "the cluster state cannot be changed now";
     const what =
       writer === undefined
         ? lack
-        : `${writer} writes the cluster record, and the change was not confirmed in time`;
+        : `${writer} writes the cluster state, and the change was not confirmed in time`;
     return `${what} (${[...new Set(troubles)].join(", ") || "see `systole status`"})`;
   }
 
-  /** A forced deletion needs no majority, if it names all members that are not heard. */
+  /** A forced deletion needs no majority, if it names all members that are unreachable. */
   private wayOut(): string {
     const { around, copy } = this;
     const missing = around.lacking(around.members(copy.current));
@@ -418,14 +418,14 @@ export class RecordKeeper {
     // A node without a quorum says so already.
     if (around.situation.isApart) return undefined;
     if (nowMs >= this.stalledAtMs && consensus.mustCatchUp())
-      return `this node may have missed changes of the cluster record, so it starts no ${consensus.hasForgetfulWitnesses() ? "exclusive " : ""}group: ${this.whyNot()}; ${this.wayOut()}`;
+      return `this node may have missed changes of the cluster state, so it starts no ${consensus.hasForgetfulWitnesses() ? "exclusive " : ""}group: ${this.whyNot()}; ${this.wayOut()}`;
     if (nowMs >= this.stalledAtMs && consensus.hasBegun())
       return `no setting can be changed: ${this.whyNot()}; ${this.wayOut()}`;
     const witness = consensus.replica.witnesses.all.find(
       ({ name, failure }) => failure !== undefined && consensus.view().voters.includes(name),
     );
     if (witness === undefined || consensus.supports !== around.self) return undefined;
-    return `${witness.name} does not take the cluster record: ${witness.failure?.failure}`;
+    return `${witness.name} does not take the cluster state: ${witness.failure?.failure}`;
   }
 }
 

@@ -1,4 +1,4 @@
-// Messages about the cluster record.
+// Messages about the cluster state.
 import {
   type Message,
   parsedJson,

@@ -23,7 +23,7 @@ export function overfull(before: ClusterRecord, next: ClusterRecord): string | u
     if (next[part] === before[part]) continue;
     const bytes = asciiJson(next[part] ?? "").length;
     if (bytes > most && bytes > asciiJson(before[part] ?? "").length)
-      return `the cluster record has no room for more ${part}: it would be ${bytes} bytes, and ${most} are the most; ${advice}`;
+      return `the cluster state has no room for more ${part}: it would be ${bytes} bytes, and ${most} are the most; ${advice}`;
   }
   return undefined;
 }
@@ -32,5 +32,5 @@ export function overfull(before: ClusterRecord, next: ClusterRecord): string | u
 export function tooLongForWitness(before: ClusterRecord, next: ClusterRecord): string | undefined {
   const [{ witnessedBytes: most }, bytes] = [RECORD_LIMITS, asciiJson(next).length];
   if (bytes <= most || bytes <= asciiJson(before).length) return undefined;
-  return `the cluster record would have ${bytes} bytes, and its only voter keeps ${most}; shorten the configuration, or delete attributes`;
+  return `the cluster state would have ${bytes} bytes, and its only voter keeps ${most}; shorten the configuration, or delete attributes`;
 }

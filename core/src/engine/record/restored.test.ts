@@ -28,7 +28,7 @@ function saved(): Record<string, unknown> {
   return JSON.parse(JSON.stringify(keeper.persisted())) as Record<string, unknown>;
 }
 
-describe("the saved cluster record", () => {
+describe("the saved cluster state", () => {
   it("is restored when it is complete, and not saved again", () => {
     const state = saved();
     const one = new One(state);
@@ -75,7 +75,7 @@ describe("the saved cluster record", () => {
   });
 });
 
-describe("a cluster record from another node", () => {
+describe("a cluster state from another node", () => {
   function received(record: string): One {
     const one = new One(undefined);
     const stamp = { version: 7, by: "bravo" };

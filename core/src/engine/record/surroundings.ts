@@ -57,7 +57,7 @@ export class Surroundings {
     return [...new Set([...configured.filter((name) => names.includes(name)), ...names])];
   }
 
-  /** Those of the nodes, apart from this one, that are not heard or do not meet the condition. */
+  /** Those of the nodes, apart from this one, that are unreachable or do not meet the condition. */
   lacking(
     nodes: readonly string[],
     condition: (peer: PeerRecord) => boolean = () => true,

@@ -119,6 +119,6 @@ export class ConfirmedWrites {
 const LATE: Answer = {
   ok: false,
   reason:
-    "not every node has confirmed it in time; `systole status` shows which node is silent or waits to be fenced",
+    "not every node has confirmed it in time; `systole status` shows which node is unreachable or waits to be fenced",
   mayStillHappen: true,
 };

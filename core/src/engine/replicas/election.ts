@@ -115,7 +115,7 @@ export class Elections {
     )?.spec.home;
     if (former !== undefined || starting !== undefined) this.endSurvey(group);
     if (former !== undefined)
-      return because("placement", [former], `no other copy is promoted while that on ${former} may be`);
+      return because("placement", [former], `no other replica is promoted while that on ${former} may be`);
     if (starting !== undefined)
       return because("placement", [starting], `no copy is promoted before that on ${starting} has started`);
     const running = copies.filter((one) => order.isUp(one)).map(({ spec }) => spec.key);
@@ -159,7 +159,7 @@ export class Elections {
   }
 }
 
-/** The node of the copy does not hear that of a group after which it starts, so it will not start. */
+/** The node of the copy does not reach that of a group after which it starts, so it will not start. */
 function isCutOff(copy: GroupClaim, order: Order): boolean {
   const { misses } = peerOf(order.world, copy.spec.home) ?? {};
   return order.situation

@@ -1,4 +1,4 @@
-// When a ballot or a sync set counts. With consensus that is when the cluster record has it. Without, every node must have it on its disk, which is a
+// When a ballot or a sync set counts. With consensus that is when the cluster state has it. Without, every node must have it on its disk, which is a
 // quorum that meets any other, so nodes need not agree on which of the two applies. Of two nodes with fencing, one that is fenced is excused.
 import { type Facts, heardPeers, type Note, type Peer, type ReplicaStep, save, wait } from "./facts.js";
 import {
@@ -72,8 +72,8 @@ export function whyNoElection(facts: Surroundings): string | undefined {
   if (missing.length === 0) return unable && `${unable.name} ${CANNOT_SAVE}`;
   const names = missing.map(({ name }) => name).join(", ");
   return canAgreeWithoutOne(facts)
-    ? `${names} is not heard, and may have gone on alone`
-    : `${names} is not heard, and may have gone on alone: without a third vote or fencing nothing rules that out`;
+    ? `${names} is unreachable, and may have gone on alone`
+    : `${names} is unreachable, and may have gone on alone, which only a third vote or fencing rules out`;
 }
 
 /** Begins an election above every known one. */

@@ -14,7 +14,7 @@ export function namesOfCopy(node: string, copyId: string | undefined): readonly 
   return [node, copyName(node, copyId)];
 }
 
-/** The name of the copy on `node` among the confirmers. Undefined: they have none. */
+/** The name of the replica on `node` among the confirmers. Undefined: they have none. */
 export function confirmerOn(node: string, confirmers: Confirmers | undefined): string | undefined {
   return confirmers?.nodes.find((name) => isOnNode(name, node));
 }

@@ -31,13 +31,13 @@ export function stayingPeers(facts: Pick<Facts, "peers">): readonly HeardPeer[] 
 
 function whyNotSealed({ name, report, isMaintained }: HeardPeer): string | undefined {
   if (report.data === "foreign" && report.isNew === true)
-    return `${name} has data, but has lost the state directory that says which`;
+    return `${name} has data of an unknown age, because its state directory was lost`;
   if (report.data !== "current") return `${name} has other data now`;
-  if (report.isRolledBack === true) return `the copy on ${name} ${ROLLED_BACK}`;
-  if (isMaintained) return `the copy on ${name} is in maintenance`;
+  if (report.isRolledBack === true) return `the replica on ${name} ${ROLLED_BACK}`;
+  if (isMaintained) return `the replica on ${name} is in maintenance`;
   if (report.cannotSave === true) return `${name} ${CANNOT_SAVE}`;
   if (report.isAvailable) return undefined;
-  return `the copy on ${name} ${report.state === "failed" ? "has failed" : "is stopped"}`;
+  return `the replica on ${name} ${report.state === "failed" ? "has failed" : "is stopped"}`;
 }
 
 export function namesOf(peers: readonly HeardPeer[]): readonly string[] {
@@ -62,11 +62,11 @@ export function whyUncovered(
 export function whyUndecided(candidacy: Candidacy, syncSet: SyncSet): string | undefined {
   const forks = forksKnown(candidacy);
   if (forks.length > 0)
-    return `the data on ${forks.join(" and ")} was promoted or restored by hand, and may have writes that no other copy has`;
+    return `the data on ${forks.join(" and ")} was promoted or restored by hand, and may have writes that no other replica has`;
   const gone = mayHaveGoneOn(candidacy, syncSet);
   return gone.length === 0
     ? undefined
-    : `${gone.join(" or ")} may have gone on without the other copies, and no node is left that would know`;
+    : `${gone.join(" or ")} may have gone on without the other replicas, and no node is left that would know`;
 }
 
 /** A fork is remembered while its node is silent, deleted or replaced. */

@@ -57,7 +57,7 @@ export function electionStep(facts: Facts, syncSet: SyncSet, memory: Memory): Re
       isSameBallot(report.syncSet, syncSet),
   );
   if (!covers([...namesOfCopy(self, note.copyId), ...namesOf(sealed)], syncSet))
-    return wait("promoting", obstacle ?? "the other copies are being sealed");
+    return wait("promoting", obstacle ?? "the other replicas are being sealed");
   const { position = 0 } = copy;
   const [best] = sealed.toSorted((one, other) => positionOf(other) - positionOf(one));
   if (best !== undefined && positionOf(best) > position) return fetchStep(facts, best, memory);
@@ -74,7 +74,7 @@ function fetchStep(facts: Facts, from: HeardPeer, memory: Memory): ReplicaStep {
   if (fetchingForMs(facts, memory) === undefined) memory.fetching = { position, sinceMs: nowMs };
   return (
     followStep(sourceOf(from, facts), memory) ??
-    wait("promoting", `it fetches the rest of the log from ${from.name}`)
+    wait("promoting", `it fetches the rest of the WAL from ${from.name}`)
   );
 }
 

@@ -29,7 +29,7 @@ export const REPLICATION_LIMITS = {
 
 /** What a node keeps on its disk. It is saved before it is told or acted on. */
 export interface Note extends Ledger {
-  /** `syncSet` was committed without the cluster record. */
+  /** `syncSet` was committed without the cluster state. */
   readonly isCommitted?: boolean | undefined;
   /** While `syncSet` is a proposal of this node: the one that others may still go by. */
   readonly lastCommitted?: SyncSet | undefined;
@@ -114,7 +114,7 @@ export interface Peer {
   readonly addresses: readonly string[];
   readonly isAlive: boolean;
   readonly isMaintained: boolean;
-  /** Undefined: it is not heard. A report may be of any age. */
+  /** Undefined: it is unreachable. A report may be of any age. */
   readonly report: Report | undefined;
   /** This daemon has had its reports until it went silent, and it has been fenced since. */
   readonly isFenced: boolean;
@@ -132,7 +132,7 @@ export interface Facts {
   readonly reached: Readonly<Record<string, number>>;
   /** See `AgreementView.era`. */
   readonly era: number;
-  /** The value in the cluster record, as far as this node has learnt it. */
+  /** The value in the cluster state, as far as this node has learnt it. */
   readonly recorded: Ledger | undefined;
   readonly note: Note;
   /** The disk of the note is full or hangs, so this node can promise nothing. */
@@ -266,7 +266,7 @@ export function followStep(source: CopySource | undefined, memory: Memory): Repl
 
 /** The step towards a standby that receives nothing and has applied everything. Undefined: it is one. */
 export function drainStep({ copy }: Facts, memory: Memory): ReplicaStep | undefined {
-  const applies = copy.isDrained === true ? undefined : wait("recovering", "it applies the log that it has");
+  const applies = copy.isDrained === true ? undefined : wait("recovering", "it applies the WAL that it has");
   return followStep(undefined, memory) ?? applies;
 }
 

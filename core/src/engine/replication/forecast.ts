@@ -30,7 +30,7 @@ export interface CopyLoss {
   readonly nodes: readonly string[];
   /** `lost`: at once, or frozen. `stopped`: in order. `deleted`: for good, and in order if it is heard. */
   readonly how: "lost" | "stopped" | "deleted";
-  /** Why the remaining voters could not change the cluster record. */
+  /** Why the remaining voters could not change the cluster state. */
   readonly whyNoRecord?: string | undefined;
 }
 
@@ -50,7 +50,7 @@ export function ledgerOf({ peers, recorded }: Pick<Facts, "peers" | "recorded">)
 export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
   const ledger = ledgerOf(before);
   const { syncSet } = ledger;
-  if (syncSet === undefined) return { primaries: [], why: "no copy has been chosen as the first" };
+  if (syncSet === undefined) return { primaries: [], why: "no replica has been chosen as the first" };
   const [copies, primary] = [after(before, loss), livePrimary({ ...before, note: ledger })];
   const whyNoRecord = copies.hasConsensus && loss.how !== "deleted" ? loss.whyNoRecord : undefined;
   const members = copies.peers.filter(
@@ -81,7 +81,7 @@ export function forecastOf(before: Copies, loss: CopyLoss): CopyForecast {
     obstacles[0] ??
     whyNoRecord ??
     whyUncovered(namesOf(sealable(copies)), syncSet, copies) ??
-    "no other copy could be promoted";
+    "no other replica could be promoted";
   const remaining = loss.how === "deleted" ? after(copies, { ...loss, how: "lost" }) : copies;
   const mayLose = writesAtStake(remaining, ledger, syncSet);
   return { primaries, why, ...(mayLose !== undefined && { mayLose }) };
@@ -138,7 +138,7 @@ function whyNoFailover(primary: HeardPeer, copies: Copies): string | undefined {
     return `no standby confirms the writes of ${primary.name}`;
   return canAgreeWithoutOne(candidacyOf(primary, copies, primary.report))
     ? undefined
-    : "without a third vote or fencing, a standby takes over only in a planned move";
+    : "without a third vote or fencing, a standby takes over only in a switchover";
 }
 
 /** Undefined: the copies that are heard have every write among them. */
@@ -151,7 +151,7 @@ function writesAtStake(copies: Copies, ledger: Ledger, syncSet: SyncSet): string
   const forks = forksKnown(candidacy);
   if (forks.length > 0) return `all that was written on ${forks.join(" or ")} since it was promoted by hand`;
   const whileAway = (others: readonly string[]): string =>
-    `all that ${others.join(" or ")} has acknowledged while this copy did not follow, at most since ${since}`;
+    `all that ${others.join(" or ")} has acknowledged while this replica did not follow, at most since ${since}`;
   const gone = mayHaveGoneOn(candidacy, syncSet);
   const silent = copies.peers.flatMap(({ name, report }) => (report === undefined ? name : []));
   if (gone.length > 0) return whileAway(gone);

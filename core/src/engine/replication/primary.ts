@@ -99,7 +99,7 @@ export function hasSuccessor(facts: Facts, { confirmed }: Memory): boolean {
   return covers(namesOf(others), isEnforced ? { ...syncSet, ...confirmed } : syncSet);
 }
 
-/** The leader of a ballot is promoted once. Only where no other copy can have been elected does it go on with the same one after a restart. */
+/** The leader of a ballot is promoted once. Only where no other replica can have been elected does it go on with the same one after a restart. */
 export function mayResume(facts: Facts, syncSet: SyncSet, memory: Memory): boolean {
   const { note, copy, hasConsensus } = facts;
   if (whyUndecided(facts, syncSet) !== undefined) return false;

@@ -1,4 +1,4 @@
-// Reads notes, reports and the value in the cluster record, which are JSON.
+// Reads notes, reports and the value in the cluster state, which are JSON.
 import { type Confirmers, parsedJson, type ReplicaState } from "../../ports/index.js";
 import type { CopySettings } from "../../ports/replication.js";
 import {

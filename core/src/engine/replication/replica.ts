@@ -386,7 +386,7 @@ export class Replica {
     const primary = this.failures.reason(nowMs) === undefined ? undefined : livePrimary(facts);
     const settingsFrom = primary && { ...sourceOf(primary, facts), port: primary.report.port };
     return hasJustLed && isOthersTurn
-      ? wait("recovering", "it starts when another copy has been promoted")
+      ? wait("recovering", "it starts when another replica has been promoted")
       : { kind: "start", mayBeDormant, settingsFrom };
   }
 

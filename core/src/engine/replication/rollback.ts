@@ -3,7 +3,7 @@
 import { type Facts, heardPeers, ownName, type Report } from "./facts.js";
 import { isSameBallot, type SyncSet } from "./sync-set.js";
 
-export const ROLLED_BACK = "has lost a part of the log that it had, as after a rollback to a snapshot";
+export const ROLLED_BACK = "has lost a part of the WAL that it had, as after a rollback to a snapshot";
 
 /** By the name of the copy. Only names with an id count, because a rewind or copy may shorten the log, and gives a new id. */
 export type Reached = Readonly<Record<string, number>>;

@@ -23,7 +23,7 @@ import { ballotOf, forkOf, isSameBallot, type SyncSet } from "./sync-set.js";
 
 const NO_PRIMARY = "it gets its data when there is a primary";
 const FOREIGN = "it has data that is not known to be a copy of the cluster's";
-const FORKED = `${FOREIGN}, and may have writes that no other copy has`;
+const FORKED = `${FOREIGN}, and may have writes that no other replica has`;
 const NO_ROOM =
   "its data may have commits that the primary lacks, and cannot be kept beside a new copy; save what you need, and then add --replace-data to `systole recopy`";
 

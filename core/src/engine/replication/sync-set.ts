@@ -22,7 +22,7 @@ export interface SyncSet extends Ballot, Confirmers {
   readonly revision: number;
   /** See `CopyState.identity`. */
   readonly identity: string;
-  /** The era of the cluster record in which it was proposed. Absent: without consensus. */
+  /** The era of the cluster state in which it was proposed. Absent: without consensus. */
   readonly era?: number | undefined;
   /** The latest terms, this one last. */
   readonly history: readonly TermStart[];
@@ -32,7 +32,7 @@ export interface SyncSet extends Ballot, Confirmers {
   readonly wallMs: number;
 }
 
-/** What the cluster record holds, and what each node remembers of it. */
+/** What the cluster state holds, and what each node remembers of it. */
 export interface Ledger {
   readonly ballot: Ballot;
   readonly syncSet?: SyncSet | undefined;

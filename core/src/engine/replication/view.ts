@@ -6,7 +6,7 @@ import { heardPeers, livePrimary, nameOf, type Peer, type Report } from "./facts
 import { type Copies, forecastOf, ledgerOf } from "./forecast.js";
 import { foundsAnew } from "./election.js";
 
-/** The first of the copies is this node's. `whyNoRecord`: why it cannot change the cluster record now. */
+/** The first of the copies is this node's. `whyNoRecord`: why it cannot change the cluster state now. */
 export function replicationView(resource: string, copies: Copies, whyNoRecord?: string): ReplicationView {
   const [{ peers }, ledger] = [copies, ledgerOf(copies)];
   const primary = livePrimary({ peers, note: ledger });
@@ -27,15 +27,15 @@ export function replicationView(resource: string, copies: Copies, whyNoRecord?: 
     return {
       ...view,
       isFailoverSafe: false,
-      why: peers[0]?.report?.why ?? "no copy has been chosen as the first",
+      why: peers[0]?.report?.why ?? "no replica has been chosen as the first",
     };
   const silent = peers.flatMap(({ name, report }) => (report === undefined ? name : []));
   const leader = peers.find(({ name }) => name === ledger.ballot.leader)?.report;
   const now = forecastOf(copies, { nodes: [], how: "lost", whyNoRecord });
   // Without the record, this node cannot know what the silent ones have done.
-  const { mayLose = "the writes that another copy has and this one lacks" } =
+  const { mayLose = "the writes that another replica has and this one lacks" } =
     whyNoRecord === undefined ? now : forecastOf(copies, { nodes: silent, how: "deleted", whyNoRecord });
-  const why = now.why ?? leader?.why ?? "no copy has been promoted yet";
+  const why = now.why ?? leader?.why ?? "no replica has been promoted yet";
   return { ...view, isFailoverSafe: false, why, mayLose };
 }
 

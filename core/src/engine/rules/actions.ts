@@ -87,7 +87,7 @@ function fences(situation: Situation): readonly Draft[] {
       node: name,
       step: undefined,
       after: new Set<string>(),
-      why: `${name} is dead, and may still run its groups`,
+      why: `${name} is offline, and may still run its groups`,
     }));
 }
 

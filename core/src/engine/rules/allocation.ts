@@ -229,20 +229,20 @@ function heldBack(group: PlacementGroup, situation: Situation): Reason | undefin
   const { name } = group;
   const { state, rules } = situation;
   if (situation.inMaintenance.has(name))
-    return because("node-mode", [], "it is in maintenance: it is left as it is");
+    return because("node-mode", [], "it is in maintenance, and is left as it is");
   const left = situation.runningOf(name).find((one) => isLeftAlone(one, situation));
   if (!isClone(group) && left !== undefined)
     return left.condition === "stuck"
-      ? because("failed", [left.node], `it cannot be stopped on ${left.node}: no other node may start it`)
+      ? because("failed", [left.node], `it cannot be stopped on ${left.node}, so no other node may start it`)
       : because(
           "node-mode",
           [left.node],
-          `${left.node} ${STANDINGS[situation.standingOf(left.node)]}: it is left as it is there`,
+          `${left.node} ${STANDINGS[situation.standingOf(left.node)]}, so it is left as it is there`,
         );
   const by = situation.disabledBy.get(name);
   if (by !== undefined) return because("operator", [by], disabledText(name, by));
   if (!state.quorum && (rules.noQuorum ?? "stop") === "stop")
-    return because("isolation", [], "there is no quorum: everything is stopped");
+    return because("isolation", [], "there is no quorum, so everything is stopped");
   const down = keptDown(group, situation.failures);
   return down === undefined ? undefined : because("failed", [], down);
 }

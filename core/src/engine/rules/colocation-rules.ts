@@ -42,7 +42,7 @@ function rankOf(colocation: ColocationRule): number {
 }
 
 function turned({ names: [first, second], role, forPromotion, ...rest }: ColocationRule): ColocationRule {
-  // A preference for the promoted copy that closes a circle counts for any copy.
+  // A preference for the promoted instance that closes a circle counts for any copy.
   const keepsRole = role === "promoted" && (rest.kind === "apart" || forPromotion === true);
   return {
     ...rest,

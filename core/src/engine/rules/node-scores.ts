@@ -242,7 +242,7 @@ export function keptDown(group: PlacementGroup, failures: readonly FailureRecord
     if (recoveryOf(resource).onFail !== "stop") continue;
     const failure = failures.find((one) => one.resource === resource.name);
     if (failure !== undefined)
-      return `${resource.name} failed on ${failure.node} and its on-fail is stop: it stays down until \`systole cleanup\``;
+      return `${resource.name} failed on ${failure.node} and its on-fail is stop, so it stays down until \`systole cleanup\``;
   }
   return undefined;
 }

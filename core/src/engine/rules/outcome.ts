@@ -1,6 +1,6 @@
 // The result of a placement: where each instance should run and why, and the actions that lead there.
 import { type GroupCause, MUST_SCORE, type PlannedAction } from "../../ports/index.js";
-import { because, joined, type Reason } from "../reason.js";
+import { allOf, because, NO_OTHER_NODE, joined, type Reason } from "../reason.js";
 import { isUsable } from "./colocation.js";
 import { compareScores, NO_SCORE, type NodeScore } from "./node-scores.js";
 import { type InstanceRole, isClone, type NodeStanding, type Situation } from "./situation.js";
@@ -47,7 +47,7 @@ export const STANDINGS: Readonly<Record<NodeStanding, string>> = {
   standby: "is in standby",
   maintenance: "is in maintenance",
   unreachable: "is alive, and cannot be reached",
-  unclean: "is dead, and must be fenced",
+  unclean: "is offline, and must be fenced",
   lost: "is not there",
 };
 
@@ -88,18 +88,18 @@ function whyItStays(allotted: Allotted, { node }: Slot, situation: Situation): R
   const rivals = otherChoices(allotted, node, situation);
   if (rivals.length === 0) return because("placement", [], "it runs there, and no other node can run it");
   const own = scoreText(allotted.scores.get(node));
-  return because("placement", [], `it stays on ${node}: score ${own} (${rivals.join(", ")})`);
+  return because("placement", [], `it stays on ${node} with score ${own} (${rivals.join(", ")})`);
 }
 
 function whyBest(allotted: Allotted, { node }: Slot, situation: Situation): Reason {
   const rivals = otherChoices(allotted, node, situation);
-  if (rivals.length === 0) return because("placement", [node], `${node} is the only node that can run it`);
+  if (rivals.length === 0) return because("placement", [node], `${node} was the only node that could run it`);
   const own = allotted.scores.get(node) ?? NO_SCORE;
   const isEqual = ([name, score]: readonly [string, NodeScore]): boolean =>
     name !== node && isUsable(name, situation) && compareScores(own, score) === 0;
   const text = [...allotted.scores].some(isEqual)
     ? `${node} was chosen from several equally good nodes`
-    : `${node} has the highest score: ${scoreText(own)} (${rivals.join(", ")})`;
+    : `${node} had the highest score, ${scoreText(own)} (${rivals.join(", ")})`;
   return because("placement", [node], text);
 }
 
@@ -118,13 +118,17 @@ export function whyNowhere(allotted: Allotted, situation: Situation): Reason {
   if (held !== undefined) return held;
   const { state, rules } = situation;
   if (!state.quorum && rules.noQuorum === "freeze" && slots.length === 0)
-    return because("isolation", [], "there is no quorum: nothing is started that does not run on this side");
-  const reasons = situation.nodes.flatMap(({ name }) => whyNotOn(name, allotted, situation) ?? []);
-  const texts = [...new Set(reasons.map(({ text }) => text))];
-  const text =
-    slots.length > 0
-      ? ["no further node can run it", ...texts].join("; ")
-      : `no node can run it: ${texts.join("; ")}`;
+    return because(
+      "isolation",
+      [],
+      "there is no quorum, so nothing is started that does not run on this side",
+    );
+  const supposed = state.nodes.flatMap(({ name, isSupposedLost }) => (isSupposedLost === true ? name : []));
+  const reasons = situation.nodes
+    .filter(({ name }) => !supposed.includes(name))
+    .flatMap(({ name }) => whyNotOn(name, allotted, situation) ?? []);
+  const texts = reasons.map(({ text }) => text);
+  const text = allOf(slots.length > 0 ? ["no further node can run it", ...texts] : texts) || NO_OTHER_NODE;
   const [first = because("placement", [], ""), ...others] = reasons;
   return joined(text, first, ...others);
 }

@@ -166,7 +166,7 @@ function textOf(one: object): string {
 
 /**
  * `online`: can run groups. `standby`: gives up its groups. `maintenance`: keeps its groups as they are, and starts none. `unreachable`: the same,
- * because it lives but does not hear this node. `unclean`: silent, and may still run its groups, so it must be fenced. `lost`: absent, and certain to
+ * because it lives but does not reach this node. `unclean`: silent, and may still run its groups, so it must be fenced. `lost`: absent, and certain to
  * run nothing.
  */
 export type NodeStanding = "online" | "standby" | "maintenance" | "unreachable" | "unclean" | "lost";
@@ -176,6 +176,8 @@ export interface NodeInPlacement {
   readonly standing: NodeStanding;
   /** The node counts as in `standby` because it is joining, leaving or isolated, and not by request of an operator. */
   readonly isUnready?: boolean;
+  /** A forecast supposes that the node fails, so a reason need not say that. */
+  readonly isSupposedLost?: boolean;
   /** Since when the node has been able to run groups without interruption, if known. `failback: { afterMs }` counts from this time. */
   readonly onlineSinceMs?: number;
   /** Added to the attributes in the rules, which they override. */
@@ -217,7 +219,7 @@ export interface OperatorWish {
   /** The name of a group, or of a resource in it. */
   readonly group: string;
   readonly node: string;
-  /** Of a ban: the copy on the node may run, but is not promoted. */
+  /** Of a ban: the replica on the node may run, but is not promoted. */
   readonly role?: "promoted";
   readonly untilMs?: number;
 }

@@ -1,4 +1,4 @@
-// Asks the network whether another host already uses the addresses of a group. A node that has never heard a peer does so before it takes the group:
+// Asks the network whether another host already uses the addresses of a group. A node that has never reached a peer does so before it takes the group:
 // a cluster with two different keys, or behind a closed firewall, cannot be heard, but its addresses answer.
 import { eventEffect } from "../../events/index.js";
 import type { GroupSpec, OperationResult, PolicyOutput } from "../../ports/index.js";

@@ -116,7 +116,7 @@ export class Handover {
     return this.members[this.able().length];
   }
 
-  /** The group has resources, and all of them can run on two nodes, so a planned move does not interrupt it. */
+  /** The group has resources, and all of them can run on two nodes, so a switchover does not interrupt it. */
   isWhole(): boolean {
     return this.members.length > 0 && this.firstUnable() === undefined;
   }

@@ -40,9 +40,9 @@ export class Member {
   isKeptWarm = false;
   /** It runs beside its stopped group (`WarmStandby`). `unsure`: it may run in part, or as if it served. */
   beside: "ready" | "unsure" | undefined;
-  /** Its agent was asked to prepare it for a planned move to this node. */
+  /** Its agent was asked to prepare it for a switchover to this node. */
   prepared = false;
-  /** It runs without serving the group, before or after a planned move, and must be stopped if the group does not start here. */
+  /** It runs without serving the group, before or after a switchover, and must be stopped if the group does not start here. */
   isIdle = false;
   /** Its agent cannot leave it running without serving, so it must be stopped before the group starts on another node. */
   mustStop = false;

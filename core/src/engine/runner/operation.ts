@@ -11,7 +11,7 @@ import type {
 import type { Member } from "./member.js";
 
 /**
- * `look` finds out what state a resource is in before the runner acts; `monitor` checks a resource that was started. For a planned move `prepare`
+ * `look` finds out what state a resource is in before the runner acts; `monitor` checks a resource that was started. For a switchover `prepare`
  * starts a resource without serving the group, `release` leaves a resource running without serving, and `quit` stops such a resource.
  * `preheat` is `prepare` for a takeover that may never come.
  */

@@ -79,5 +79,5 @@ function whyNot({ key, copyOf }: GroupSpec, byGroup: Index<PlacedInstance>): Rea
   if (unfit?.whyNotPromoted !== undefined) return because("placement", [], unfit.whyNotPromoted);
   const nowhere = own.find(({ node }) => node === undefined);
   if (nowhere !== undefined) return reasonOf(nowhere);
-  return because("placement", [], "enough copies of it run on other nodes");
+  return because("placement", [], "enough instances of it run on other nodes");
 }

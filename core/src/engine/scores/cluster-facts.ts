@@ -1,4 +1,4 @@
-// Converts what the coordinator knows about the cluster into the input of `place`: claims, reports of the nodes, and the cluster record.
+// Converts what the coordinator knows about the cluster into the input of `place`: claims, reports of the nodes, and the cluster state.
 import type { AttributeValues, ClusterRecord, GroupSpec, PlacementRules } from "../../ports/index.js";
 import { isLive } from "../nodes.js";
 import { type GroupReport, sameClaim } from "../ownership/claim-report.js";
@@ -112,7 +112,7 @@ function isWaiting(group: GroupClaim, world: World): boolean {
 
 function standingOf(name: string, world: World, { modes }: ClusterRecord): NodeStanding {
   const peer = peerOf(world, name);
-  // A node that does not hear this one cannot learn of new claims: it keeps its groups and gets no others.
+  // A node that does not reach this one cannot learn of new claims: it keeps its groups and gets no others.
   const otherwise = peer?.deafFromMs === undefined ? "online" : "unreachable";
   if (isReadyNode(name, world)) return modes[name] ?? otherwise;
   const joins = peer !== undefined && isJoining(peer) && peer.isLeaving !== true;

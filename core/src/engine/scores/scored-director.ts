@@ -48,7 +48,7 @@ export interface DirectorInit {
   readonly attributes: () => Known["attributes"];
   readonly elections: Elections;
   readonly emit: (output: PolicyOutput) => void;
-  /** This node does not use the configuration in the cluster record yet, so it neither starts groups nor decides. */
+  /** This node does not use the configuration in the cluster state yet, so it neither starts groups nor decides. */
   readonly isBehind: () => boolean;
   /** This node may lack confirmed changes of the record, with the same consequences for a group of that kind. */
   readonly lacksRecord: (world: World, isStateless?: boolean) => boolean;
@@ -119,7 +119,11 @@ export class ScoredDirector implements Director {
     if (found !== undefined && hasLostPrimary(found, this.groups, world.self, this.init.record()))
       return {
         owner: undefined,
-        why: because("node-mode", [world.self], `${world.self} is in maintenance, and its copy is stopped`),
+        why: because(
+          "node-mode",
+          [world.self],
+          `${world.self} is in maintenance, and its instance is stopped`,
+        ),
       };
     const spec = found?.spec;
     const assigned = this.lacksRecordFor(group, world) ? undefined : this.decided?.assigned.get(group.key);
@@ -132,7 +136,7 @@ export class ScoredDirector implements Director {
       assigned.owner === undefined ? this.init.elections.waitOf(promotedBy(group.key)) : undefined;
     const why = election ?? assigned.why;
     if (assigned.owner === owner) return owner === undefined ? { waiting: why } : undefined;
-    // The group was claimed in this step for a node that cannot hear this one. The placement must be computed again before it is claimed again.
+    // The group was claimed in this step for a node that cannot reach this one. The placement must be computed again before it is claimed again.
     if (this.decided?.claims.get(group.key) !== group.claim) return this.waitFor(group, world);
     const gone = owner === world.self ? undefined : ownerGone(group, world);
     const isTaken = gone !== undefined && spec.copyOf === undefined;
@@ -238,7 +242,7 @@ export class ScoredDirector implements Director {
     return Math.min(decidesAtMs, this.#successors.deadline());
   }
 
-  /** The node that may change the cluster record. Undefined: this node knows none. */
+  /** The node that may change the cluster state. Undefined: this node knows none. */
   writer(): string | undefined {
     return this.world && writerOf(this.coordinator, this.world);
   }
@@ -294,7 +298,7 @@ export class ScoredDirector implements Director {
       return { waiting: joined(`${gone.text}; ${LACKS_RECORD.text}`, gone) };
     const who = this.coordinator;
     if (owner === undefined && who !== undefined && this.find(group.key)?.spec.copyOf !== undefined)
-      return { waiting: because("placement", [], `${who} decides, and has placed no copy there`) };
+      return { waiting: because("placement", [], `${who} decides, and has placed no instance there`) };
     const next = who === undefined ? world.standing.why : `${who} decides`;
     return { waiting: joined(`${gone.text}; ${next}`, gone) };
   }
@@ -356,7 +360,7 @@ export class ScoredDirector implements Director {
   obstacleTo(change: RecordChange, record: ClusterRecord): string | undefined {
     const { world } = this;
     if ((this.decided ?? this.#placement) === undefined || world === undefined) return undefined;
-    // Whether the groups of a silent node can move is known only when it is dead, or heard again.
+    // Whether the groups of an unreachable node can move is known only when it is dead, or heard again.
     if (world.peers.some((peer) => isFading(peer, world))) return undefined;
     const rules = this.init.rules();
     const state = this.stateBy(rules, world, record);
@@ -441,12 +445,11 @@ export class ScoredDirector implements Director {
   }
 }
 
-/** Worded in the past, because the reason is shown as long as the claim exists, and the dead node may be back by then. */
+/** Names the former owner first, unless the reason of the placement does. */
 function reasonAfterTakeover(owner: string | undefined, gone: Reason, why: Reason): Reason {
-  if (owner === undefined || why.text.startsWith(`${owner} `)) return why;
+  if (owner === undefined || why.about[0] === owner) return why;
   if (gone.cause === "failed" && why.cause === "failed" && why.about.includes(owner)) return why;
-  const lost = gone.text === `${owner} is dead` ? `${owner} was lost` : gone.text;
-  return joined(`${lost}; ${why.text}`, gone, why);
+  return joined(`${gone.text}; ${why.text}`, gone, why);
 }
 
 /** The peer is heard but has not reported its groups yet. No group can start anywhere before it does, so a decision can wait. */
@@ -468,7 +471,7 @@ interface Decided {
   readonly assigned: ReadonlyMap<string, Assigned>;
   /** By group: the claim that the decision was based on. */
   readonly claims: ReadonlyMap<string, Claim>;
-  /** The version of the cluster record. */
+  /** The version of the cluster state. */
   readonly version: number;
   readonly againAtMs: number;
 }

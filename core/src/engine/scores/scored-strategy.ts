@@ -39,7 +39,7 @@ import {
 import { ScoredDirector } from "./scored-director.js";
 import { withoutNeedlessObstacles, withUnfitCopies } from "./spare-views.js";
 
-/** The field of status messages. */
+/** The field of heartbeats. */
 export const PLACEMENT_FIELD = "systole-placement";
 
 export class ScoredStrategy extends PlacementStrategy {

@@ -1,4 +1,4 @@
-// Computes the placement of many groups over several steps of the engine, so that status messages are sent and heard meanwhile. The result is kept
+// Computes the placement of many groups over several steps of the engine, so that heartbeats are sent and heard meanwhile. The result is kept
 // until the rules or the state change. All of this is a cache, and no part of a snapshot.
 import type { PlacementRules } from "../../ports/index.js";
 import { PLACEMENT_LIMITS } from "../limits.js";

@@ -1,4 +1,4 @@
-// The change of the cluster record that an operator's request stands for, and whether it can be made.
+// The change of the cluster state that an operator's request stands for, and whether it can be made.
 import {
   advised,
   type ClusterRecord,
@@ -78,7 +78,7 @@ function moved(
     const [only] = spare;
     if (only !== undefined && spare.length === 1) return moveTo(only.home);
     const advice = meant[0]?.promotable
-      ? `${advised`systole move ${group} NODE`} promotes the copy on one`
+      ? `${advised`systole move ${group} NODE`} promotes the replica on one`
       : `${advised`systole ban ${group} NODE`} keeps it from one`;
     return { refused: `${group} runs on many nodes; ${advice}` };
   }

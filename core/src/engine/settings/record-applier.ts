@@ -1,4 +1,4 @@
-// Applies the cluster record to the groups of this node: sets maintenance, and forgets deleted nodes. Placement by rules also keeps
+// Applies the cluster state to the groups of this node: sets maintenance, and forgets deleted nodes. Placement by rules also keeps
 // its failure counts there.
 import type { ClusterRecord } from "../../ports/index.js";
 import { promotedBy } from "../ownership/copy-claims.js";
@@ -12,7 +12,7 @@ import type { RecordKeeper } from "../record/record-keeper.js";
 export const LACKS_RECORD: Reason = because(
   "configuration",
   [],
-  "this node fetches the cluster record from a peer",
+  "this node fetches the cluster state from a peer",
 );
 
 /** See `Director.newOwnerWaits`. */

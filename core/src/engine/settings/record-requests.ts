@@ -1,4 +1,4 @@
-// Requests of operators that change the cluster record. Each is answered once, within a bounded time: when the cluster has reached the state that
+// Requests of operators that change the cluster state. Each is answered once, within a bounded time: when the cluster has reached the state that
 // follows from the change, or with the reason why not.
 //
 // A move without a time limit takes two changes. The first gives it a time limit, so that it also ends if this node is lost. The second follows
@@ -163,7 +163,7 @@ export class RecordRequests {
     wanted.failsAtMs = outcome && (wanted.failsAtMs ?? nowMs + FAILED_AFTER_MS);
     if (nowMs < (wanted.failsAtMs ?? Infinity) && !isLate) return undefined;
     if (move !== undefined && outcome !== undefined) return this.close(wanted, move, outcome, isLate, nowMs);
-    const why = outcome?.reason ?? seen?.why ?? "not every group is where it should be";
+    const why = outcome?.reason ?? seen?.why ?? "not no change is under way";
     const inTime = outcome === undefined ? " in time" : "";
     const reason = `it is recorded, and was not carried out${inTime}: ${why}; it is carried out as soon as possible${howToRevoke(change)}`;
     return { ok: false, reason, mayStillHappen: true };
@@ -242,7 +242,7 @@ function outcomeOf(change: RecordChange, groups: readonly GroupView[], absent: r
       if (!absent.includes(change.node)) return modeOutcome(change.node, change.mode, groups);
       return {
         ok: true,
-        reason: `${change.node} is not heard; it will be ${MODES[change.mode]} when it returns`,
+        reason: `${change.node} is unreachable; it will be ${MODES[change.mode]} when it returns`,
       };
     case "maintenance": {
       const what = change.group ?? "the whole cluster";

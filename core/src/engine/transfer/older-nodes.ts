@@ -1,5 +1,5 @@
 // Which peers speak an older wire format: those that run heartbeat, or a release of Systole that is no longer supported. Both get every message in one
-// frame, so that they keep hearing this node and do not take its groups. Every other node marks its status messages.
+// frame, so that they keep hearing this node and do not take its groups. Every other node marks its heartbeats.
 import { type Message, type NodeView, textField } from "../../ports/index.js";
 
 const MARK = { name: "wire", type: "string", value: "3" } as const;

@@ -8,9 +8,9 @@
 // Invariants:
 // - The policy gets the published fields of a peer only as a whole, and only those that the peer's latest status names. Until they are complete, it
 //   gets the status with the brief fields: the peer is alive, and what it has reported before stands.
-// - A peer that this node does not hear cannot request anything, but may hear this node. For it, each status carries short fields as they are, or is
+// - A peer that this node does not reach cannot request anything, but may hear this node. For it, each status carries short fields as they are, or is
 //   followed by the next piece of long ones.
-// - While an older node may be listening, status messages carry the fields as they are, and no message for it is replaced by an announcement.
+// - While an older node may be listening, heartbeats carry the fields as they are, and no message for it is replaced by an announcement.
 import { newEvent } from "../../events/index.js";
 import {
   type EngineEvent,
@@ -61,7 +61,7 @@ interface Inbox {
   readonly message: Download;
   /** The latest status, while the fields that it names are incomplete. */
   status: Message | undefined;
-  /** Since when the peer's status messages have named fields that are incomplete, and whether that was reported. */
+  /** Since when the peer's heartbeats have named fields that are incomplete, and whether that was reported. */
   incomplete: { readonly sinceMs: number; readonly isReported: boolean } | undefined;
   /** Announcements of messages that have not arrived, the oldest first. */
   announced: readonly { readonly version: number; readonly envelope: Message }[];
@@ -82,9 +82,9 @@ export class Transfers {
   /** The peers of which something is being fetched. */
   private readonly fetching = new Set<string>();
   private published: Publish | undefined;
-  /** The version that the status messages name. `NO_VERSION`: they carry the fields themselves. */
+  /** The version that the heartbeats name. `NO_VERSION`: they carry the fields themselves. */
   private named = NO_VERSION;
-  /** There is a peer that this node does not hear, or has not heard yet. */
+  /** There is a peer that this node does not reach, or has no heartbeat yet. */
   private missesPeer = true;
   private nextUnasked = 0;
   /** The fields in the text of each download. A cache, which keeps them identical when a version is named again. */

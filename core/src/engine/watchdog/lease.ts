@@ -70,7 +70,7 @@ export class Lease {
     return Math.max(this.untilMs, this.patientUntilMs);
   }
 
-  /** The nodes as isolation must see them: one that was added and has not been heard yet confirms nothing, so the quorum is needed. */
+  /** The nodes as isolation must see them: one that was added and has not been reachable yet confirms nothing, so the quorum is needed. */
   counted(nodes: readonly NodeView[]): readonly NodeView[] {
     const isNew = ({ kind, state }: NodeView): boolean => kind === "normal" && state === "init";
     if (!this.needsQuorum || nodes[0]?.state !== "active" || !nodes.some(isNew)) return nodes;

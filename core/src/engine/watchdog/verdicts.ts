@@ -36,7 +36,7 @@ export class Verdicts {
     if (obstacle !== undefined) return { obstacle };
     const { grant } = lease;
     if (grant?.side.includes(node) === true || (grant === undefined && this.isRecent(node, nowMs)))
-      return { obstacle: `${node} is still heard` };
+      return { obstacle: `${node} is still reachable` };
     if (grant === undefined || !lease.isHeld(nowMs)) return { obstacle: "this side has no quorum" };
     let sinceMs = Math.max(lease.exclusiveSinceMs(grant.side), receipts.silentSinceMs(node, nowMs));
     let waitMs = this.waitMsOf(node);

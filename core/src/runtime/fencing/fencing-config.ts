@@ -23,7 +23,7 @@ export interface FencingConfig {
   readonly levels: readonly FenceLevel[];
   readonly nodes: Readonly<Record<string, readonly FenceLevel[]>>;
   readonly rules: FencingRules;
-  /** The side with the quorum counts a silent node as fenced when its watchdog has had its time. Absent: false. */
+  /** The side with the quorum counts an unreachable node as fenced when its watchdog has had its time. Absent: false. */
   readonly byWatchdog?: boolean;
   /** The timeout of a watchdog that takes part in fencing. Absent: that of `defaultWatchdogMs`. */
   readonly watchdogMs?: number;

@@ -1,5 +1,5 @@
-// What an arbiter learns from the cluster, so that no change needs another deployment: the members and their keys from the cluster record, and deadtime
-// from the status messages. Both arrive only in sealed frames. The key of the calls, which a deleted node still has, changes neither.
+// What an arbiter learns from the cluster, so that no change needs another deployment: the members and their keys from the cluster state, and deadtime
+// from the heartbeats. Both arrive only in encrypted packets. The key of the calls, which a deleted node still has, changes neither.
 import type { Engine, EngineInput } from "../../engine/index.js";
 import { numberField } from "../../engine/membership/outbox.js";
 import { type MembershipTimings, type NodeRequest, textField } from "../../ports/index.js";

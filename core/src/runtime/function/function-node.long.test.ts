@@ -260,7 +260,7 @@ it("a node that cannot open the frames of its caller takes nothing until the cal
     await live(node, DEAD_MS / 2);
   }
   expect(trace).not.toContain("start");
-  expect(node.view()?.groups[0]?.why).toContain("alpha sends frames that this node cannot open (sealed)");
+  expect(node.view()?.groups[0]?.why).toContain("alpha sends packets that this node cannot open (sealed)");
   await live(node, DEAD_MS);
   expect(trace).toContain("start");
 });

@@ -45,7 +45,7 @@ export function takeTurn(init: TurnInit): Turn {
   // As on a daemon, the first message tells the peers which protocol this node speaks, before it answers any of them.
   if (!goesOn) effects.push(...engine.step({ kind: "tick" }, nowMs, wallMs));
   for (const input of inputs) effects.push(...engine.step(input, nowMs, wallMs));
-  // Waiting messages are processed before a silent node can be declared dead.
+  // Waiting messages are processed before an unreachable node can be declared dead.
   if (inputs.length === 0 || engine.deadline() <= nowMs)
     effects.push(...engine.step({ kind: "tick" }, nowMs, wallMs));
   const { learned, edits = [] } = init.learned === undefined ? {} : learn(init.learned, engine, inputs);

@@ -1,5 +1,5 @@
 // How the copy of a replicated resource talks to the rest of the cluster: reports travel as attributes that last until a reboot, and the ledger and the
-// shared settings are values in the cluster record.
+// shared settings are values in the cluster state.
 import type { ClusterView } from "../../engine/index.js";
 import { isMaintainedOn } from "../../engine/record/maintained.js";
 import { type Facts, isOfEarlierRelease, type Peer, type Report } from "../../engine/replication/facts.js";
@@ -77,7 +77,7 @@ export class ClusterFacts {
     const group =
       groups.find(({ resources }) => resources.some(({ name }) => name === this.resource))?.key ?? "";
     const isMaintained = (node: string): boolean => isMaintainedOn(node, group, record);
-    const { by, era = 0, leader, problem = "no majority of the voters is heard" } = view.agreement ?? {};
+    const { by, era = 0, leader, problem = "no majority of the voters is reachable" } = view.agreement ?? {};
     return {
       self,
       peers: model.nodes

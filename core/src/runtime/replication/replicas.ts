@@ -31,7 +31,7 @@ export interface ReplicaDesk {
   pidOf(resource: string): number | undefined;
   /**
    * `promote`: this node's copy becomes the only one that counts, whatever is lost. `copy`: its data is replaced with the primary's. `discard`: also if
-   * that deletes writes which no other copy has. `restart`: the primary is restarted where it is. Resolves when that has begun, or was refused.
+   * that deletes writes which no other replica has. `restart`: the primary is restarted where it is. Resolves when that has begun, or was refused.
    */
   order(resource: string, order: Order): Promise<Answer>;
 }
@@ -177,7 +177,7 @@ function refusalOf({ facts, report, target }: ReplicaKeeper, order: Order): stri
     const outage = livePrimary(facts)?.report.outage;
     if (outage !== undefined && report?.mayLead === true)
       return `${self} may have to take over, because ${primary} acknowledges no write: ${outage}`;
-    if (facts.wish === "stopped") return `the copy on ${self} is stopped`;
+    if (facts.wish === "stopped") return `the replica on ${self} is stopped`;
     return primary === undefined ? "there is no primary to copy from" : undefined;
   }
   if (primary !== undefined) return `${primary} has the primary`;

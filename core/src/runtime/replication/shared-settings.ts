@@ -1,4 +1,4 @@
-// The settings of a replicated resource have one writer, the leader of the sync set. While it serves, it publishes them in the cluster record, with a
+// The settings of a replicated resource have one writer, the leader of the sync set. While it serves, it publishes them in the cluster state, with a
 // number. Every other copy takes them, also before it stands for election, and reports that number. A switchover waits for it.
 import {
   dataOf,

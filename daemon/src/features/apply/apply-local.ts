@@ -1,4 +1,4 @@
-// `systole apply --local`: loads a file on this node alone, when the nodes cannot agree on it: they do not hear each other, or their daemons are stopped.
+// `systole apply --local`: loads a file on this node alone, when the nodes cannot agree on it: they do not reach each other, or their daemons are stopped.
 import { join, resolve } from "node:path";
 import type { Answer } from "@systole/core";
 import { SystoleError } from "@systole/core/errors";

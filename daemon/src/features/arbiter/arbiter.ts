@@ -187,7 +187,7 @@ async function expectAnswer(
 
 async function outcomeOf(machine: Machine, name: string, { runDir, timeout }: AddOptions): Promise<Answer> {
   const why = await untilVoting(machine, runDir, timeout * 1000, ({ agreement, nodes, stable }) => {
-    if (!nodes.some((node) => node.name === name && node.state === "active")) return "it is not heard";
+    if (!nodes.some((node) => node.name === name && node.state === "active")) return "it is unreachable";
     if (stable && agreement?.voters.includes(name) === true) return undefined;
     return agreement?.why ?? "the cluster is not at rest";
   });

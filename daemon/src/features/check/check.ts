@@ -1,4 +1,4 @@
-// `systole check`: reads the configuration, shows every problem at once, what each resource resolves to, and what planned moves do to connections.
+// `systole check`: reads the configuration, shows every problem at once, what each resource resolves to, and what switchovers do to connections.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { paint, type Output, type Terminal, wideTable, jsonText, type Row } from "../../kit/terminal.js";

@@ -188,7 +188,7 @@ describe("Pacemaker's configuration", () => {
     ["ocf:heartbeat:nginx params configfile=/a", { agent: "nginx", parameters: { configfile: "/a" } }],
     ["ocf:heartbeat:nginx params port=81", { agent: "ocf:heartbeat:nginx", handover: true }],
     ["lsb:apache2", { agent: "lsb:apache2", handover: true }],
-  ])("lets a planned move hand over %s", (primitive, proxy) => {
+  ])("lets a switchover hand over %s", (primitive, proxy) => {
     const { resources } = resultOf(`primitive proxy ${primitive}\nprimitive db lsb:mysql\n`, COROSYNC);
     expect(resources).toMatchObject({ proxy, db: expect.not.objectContaining({ handover: true }) });
   });

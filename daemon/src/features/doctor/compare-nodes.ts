@@ -102,7 +102,7 @@ export function fileFindings(
   const more = differences.length > SHOWN_FILES ? ` and ${differences.length - SHOWN_FILES} more` : "";
   const paths = `${list.join(", ")}${more}`;
   return [
-    ...(list.length === 0 ? [] : [newFinding("files-differ", about, { files, paths, group, remedy })]),
+    ...(list.length === 0 ? [] : [newFinding("files-differ", about, { files, paths, remedy })]),
     ...problems.map((text) => ({ ...newFinding("files-not-copied", about, { group, reason: text }), text })),
     ...unanswered
       .filter(({ node }) => examined.includes(node))

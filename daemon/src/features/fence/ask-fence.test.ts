@@ -41,7 +41,7 @@ describe("systole fence list", () => {
 
   it("explains the risk without a device", async () => {
     desk.devices = () => Promise.resolve([]);
-    expect((await fence("list")).out).toContain("a silent node is taken over unfenced");
+    expect((await fence("list")).out).toContain("an unreachable node is taken over unfenced");
   });
 });
 
@@ -49,7 +49,7 @@ describe("systole fence status", () => {
   it("shows each node to be fenced, the reason for the delay, and the nodes that need a confirmation", async () => {
     const fencing = {
       node: "cluster1",
-      why: "cluster1 is dead, and may still run its groups",
+      why: "cluster1 is offline, and may still run its groups",
       phase: "retrying",
       waitsFor: "attempt 3 begins in 8 s; the last attempt failed: rack: no answer",
       failures: 2,
@@ -104,7 +104,7 @@ describe("systole fence history", () => {
     expect((await fence("history")).out).toBe(
       `2026-01-02T03:04:05.000Z cluster1 fenced by master in 2.3 s
   off by rack, whose status says so
-  why: cluster1 is dead, and may still run its groups
+  why: cluster1 is offline, and may still run its groups
 `,
     );
   });

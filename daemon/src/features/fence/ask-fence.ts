@@ -96,7 +96,7 @@ function fenceTable(document: FenceDocument, output: Output): string {
 }
 
 function listTable({ devices, nodes, action }: FenceDocumentOf<"list">, output: Output): string {
-  if (devices.length === 0) return "There is no fence device: a silent node is taken over unfenced.\n";
+  if (devices.length === 0) return "There is no fence device: an unreachable node is taken over unfenced.\n";
   const rows = devices.map(({ name, nodes: known, problem }) => {
     const said =
       problem === undefined ? known.join(", ") || "no node" : paint(output, "red", sanitize(problem));

@@ -14,7 +14,7 @@ export interface CloudOptions {
   /** `KEY=VALUE` */
   readonly cloudOption?: readonly string[];
   readonly cloudTokenFile?: string;
-  /** The cloud switches off a silent node. Undefined: ask where that is possible. */
+  /** The cloud switches off an unreachable node. Undefined: ask where that is possible. */
   readonly fence?: boolean;
   readonly force?: boolean;
 }
@@ -98,7 +98,7 @@ export function cloudLines({ name, settings, fences }: CloudAnswer): {
   readonly plugin: string;
   readonly keys: string;
 } {
-  const fence = `fence: [${name}] # a silent node is switched off before another takes over\n`;
+  const fence = `fence: [${name}] # an unreachable node is switched off before another takes over\n`;
   return {
     plugin: `  - ${inline({ use: `cloud-${name}`, ...(Object.keys(settings).length > 0 && { with: settings }) })}\n`,
     keys: `addresses: { cloud: ${name} } # its API moves the addresses\n${fences ? fence : ""}`,

@@ -47,7 +47,7 @@ export const commands: Commands = (program, terminal, machine) => {
     )
     .option(
       "--preset <name>",
-      "how soon a silent node counts as dead: lan, vm, cloud, wan; otherwise chosen for this machine",
+      "how soon an unreachable node counts as offline: lan, vm, cloud, wan; otherwise chosen for this machine",
     )
     .option(
       "--ping <address>",
@@ -58,7 +58,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--cloud <name>", "the cloud whose API moves the address: aws or hetzner")
     .option("--cloud-token-file <file>", "its API token, if it needs one; - is standard input")
     .option("--cloud-option <key=value>", "a setting of its plugin, such as an endpoint; repeatable", collect)
-    .option("--fence", "with --cloud: a silent node is switched off before another takes over")
+    .option("--fence", "with --cloud: an unreachable node is switched off before another takes over")
     .option("--no-fence", "do not offer that")
     .option("--token-file <file>", "invite machines with these tokens, one in each line; - is standard input")
     .option("--no-start", "write the files, but do not start the daemon")

@@ -1,4 +1,4 @@
-// The lock of jobs: a value in the cluster record, which names the job that has it. It is taken by compare-and-set, so of two operators one succeeds.
+// The lock of jobs: a value in the cluster state, which names the job that has it. It is taken by compare-and-set, so of two operators one succeeds.
 // A lock whose job has ended, or has never begun, counts as free.
 import { type Clock, JOB_LOCK, parsedJson } from "@systole/core/ports";
 import * as v from "valibot";

@@ -105,7 +105,7 @@ class Turn {
     return { step: "check-result" };
   }
 
-  /** Checks before the reboot too, because without a cluster record the groups may fail back as soon as the node is up. */
+  /** Checks before the reboot too, because without a cluster state the groups may fail back as soon as the node is up. */
   async checkResult(): Promise<Transition> {
     const { host, order } = this;
     const needsReboot = order.reboot === "always" || (await host.isRebootRequired());
@@ -171,7 +171,7 @@ class Turn {
     requireNone(outages, worker.job.ignore);
   }
 
-  /** Without a cluster record standby ends by itself. A node takes back no group that it did not run, although it is its home. */
+  /** Without a cluster state standby ends by itself. A node takes back no group that it did not run, although it is its home. */
   private async endStandby(): Promise<void> {
     const { worker, host } = this;
     const { record, coordinator } = await worker.status();

@@ -27,7 +27,7 @@ export const keys: Plugin = definePlugin({
       "shared-key",
       lazyService(async () => (await import("./shared-key.js")).sharedKeyService),
     );
-    host.provide(Procedures, "change to sealed frames", {
+    host.provide(Procedures, "change to encrypted packets", {
       useValue: { load: async () => (await import("./seal.js")).sealAll },
     });
     host.provide(Procedures, "rotation of all keys", {

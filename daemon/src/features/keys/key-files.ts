@@ -116,7 +116,7 @@ export async function revokeKey(
   terminal.out.write(await revokeOn(machine, others, name, options.runDir));
   if (report !== undefined && report.mode !== "enforce")
     terminal.out.write(
-      `This node still accepts signed frames (mode ${report.mode}): change authkeys as well.\n`,
+      `This node still accepts signed packets (mode ${report.mode}): change authkeys as well.\n`,
     );
   return EXIT_CODES.ok;
 }

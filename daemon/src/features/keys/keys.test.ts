@@ -26,7 +26,7 @@ async function keysCommand(line: string, keys: KeyReport, answer = { ok: true, r
   return systole("keys", ...line.split(" "), "--run-dir", daemon.runDirectory);
 }
 
-it("systole keys revoke warns if signed frames are still accepted, and names the remaining steps", async () => {
+it("systole keys revoke warns if signed packets are still accepted, and names the remaining steps", async () => {
   const haDir = temporaryDirectory();
   await systole("keys", "new", "--node", "third", "--ha-dir", haDir);
   const { exitCode, out } = await keysCommand(
@@ -34,7 +34,7 @@ it("systole keys revoke warns if signed frames are still accepted, and names the
     report({ mode: "permissive" }),
   );
   expect(exitCode).toBe(0);
-  expect(out).toContain("This node still accepts signed frames");
+  expect(out).toContain("This node still accepts signed packets");
   expect(out).toContain("Run this on every other node too: systole keys revoke third");
 });
 

@@ -11,7 +11,7 @@ import { MODES, Sealing, type SealingQuestion } from "./sealing-service.js";
 import type { TrustQuestion } from "./trusted-keys.js";
 
 export function seal(machine: Machine, options: OperateOptions, terminal: Terminal): Promise<number> {
-  const work = () => keyJob(machine, "change to sealed frames", "keys seal", options, terminal);
+  const work = () => keyJob(machine, "change to encrypted packets", "keys seal", options, terminal);
   return printResult(machine.clock, "keys seal", work, options, terminal);
 }
 
@@ -49,7 +49,7 @@ export const sealAll: Procedure = async (run) => {
   }
   const changed = answers.some((answer) => answer.changed);
   const names = [...nodes.keys()].toSorted().join(", ");
-  const reason = `${names} send and accept only sealed frames ${changed ? "now" : "already"}`;
+  const reason = `${names} send and accept only encrypted packets ${changed ? "now" : "already"}`;
   return { reason, changed };
 };
 

@@ -96,7 +96,7 @@ export const sharedKeyService: Service<Question> = {
 async function beginHere(name: string, context: ServiceContext): Promise<v.InferOutput<typeof Begun>> {
   const { directories, handle, model } = context;
   if (handle.status().keys !== undefined)
-    throw new Error("it has begun to seal its frames; finish that with `systole keys seal`");
+    throw new Error("it has begun to encrypt its packets; finish that with `systole keys seal`");
   if (model().providers.authenticator !== "classic") throw new Error("a plugin signs its frames");
   await checkOwnFiles(context, { mayDiffer: "no" });
   const hasAuthkeys = readConfigFile(context.machine.files, join(directories.ha, "ha.cf")).ok;

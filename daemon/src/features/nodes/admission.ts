@@ -41,7 +41,7 @@ const LOOK_EVERY_MS = 100;
 export const Members = v.object({
   configured: v.array(v.string()),
   active: v.array(v.string()),
-  /** Only sent: without it a 1.2 peer would not put keys into the cluster record. */
+  /** Only sent: without it a 1.2 peer would not put keys into the cluster state. */
   followsRecord: v.boolean(),
   /** The node whose join it has neither completed nor withdrawn yet. */
   joining: v.optional(v.string()),
@@ -194,7 +194,7 @@ export class Admission {
         "the configuration is in heartbeat's files, which nodes cannot share; run `systole convert` first",
       );
     if (!isSealed())
-      throw new Error("machines join only a cluster with sealed frames; run `systole keys seal` first");
+      throw new Error("machines join only a cluster with encrypted packets; run `systole keys seal` first");
     const { shared } = this.context.requests;
     const edited = (await shared?.edited()) ?? [];
     if (edited.length > 0)

@@ -12,7 +12,7 @@ const LOOK_EVERY_MS = 200;
 const AT_WORK = ["copying", "rewinding", "recovering", "promoting", "stopping"];
 const SHOWN_PERCENT = 5;
 
-/** By node. One that is not heard is missing. */
+/** By node. One that is unreachable is missing. */
 export type Copies = ReadonlyMap<string, Copy>;
 
 /** Asks the daemon of this machine. Empty if it does not answer. */

@@ -104,7 +104,8 @@ export function invite(machine: Machine, options: InviteOptions, terminal: Termi
       ...(added ? ["The cluster had no quorum; it has a majority now."] : []),
       await askOwnDaemon<string>(machine, options.runDir, { ask: "quorum" }),
       ...dead.map(
-        ({ name }) => `No further node can join while ${name} is dead; start it, or restore the connection.`,
+        ({ name }) =>
+          `No further node can join while ${name} is offline; start it, or restore the connection.`,
       ),
     ];
     return { changed: added || invited.changed, sentences, invitation: invited };

@@ -1,5 +1,5 @@
 // The encrypted connection between a joining machine and the node that has invited it. Both prove that they know the token, which is never sent. It
-// follows the pattern NNpsk2 of the Noise framework, with the primitives of sealed frames: X25519, HKDF-SHA256 and AES-256-GCM.
+// follows the pattern NNpsk2 of the Noise framework, with the primitives of encrypted packets: X25519, HKDF-SHA256 and AES-256-GCM.
 //
 //   node     magic 8 | a new public key 32
 //   machine  a new public key 32 | proof 16

@@ -462,6 +462,6 @@ function expectHeard(status: StatusDocument, port: number): void {
   );
   const who = silent.map(({ name }) => name).join(", ") || "the other nodes";
   throw new Error(
-    `${status.node} and ${who} do not hear each other; let UDP port ${port} through the firewalls in both directions, and run the command again`,
+    `${status.node} and ${who} do not reach each other; let UDP port ${port} through the firewalls in both directions, and run the command again`,
   );
 }

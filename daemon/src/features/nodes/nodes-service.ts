@@ -31,7 +31,7 @@ const Question = v.variant("ask", [
   v.object({ ask: v.literal("revoke") }),
   /** Answered with `Members`. */
   v.object({ ask: v.literal("members") }),
-  /** Revokes the keys of a member in the cluster record. Answered with an `Answer`. */
+  /** Revokes the keys of a member in the cluster state. Answered with an `Answer`. */
   v.object({ ask: v.literal("vacate"), node: v.string() }),
   /** Deletes the calling node, within `timeout` seconds. Answered with an `Answer`. */
   v.object({ ask: v.literal("leave"), timeout: v.number() }),
@@ -125,7 +125,7 @@ class Reception {
 
   async ticket(work: () => Promise<unknown>): Promise<LeaveTicket> {
     const { machine, requests, isSealed } = this.context;
-    if (!isSealed()) throw new Error("only sealed frames keep a token secret");
+    if (!isSealed()) throw new Error("only encrypted packets keep a token secret");
     const ticket = { ...this.endpoint(requests.shared?.text() ?? ""), token: newToken() };
     await this.invitations.open([ticket.token], TICKET.forMs, ticket.port, async (channel) => {
       const endPulse = every(machine.clock, TICKET.pulseMs, () => channel.send("working"));
@@ -153,7 +153,7 @@ class Reception {
     return { address, token, forMs, changed };
   }
 
-  /** It takes several attempts while a peer is not heard, as after a start. */
+  /** It takes several attempts while a peer is unreachable, as after a start. */
   async withdrawUnfinished(): Promise<void> {
     const { signal } = this.stopping;
     let reason: string | undefined = "";

@@ -1,5 +1,5 @@
 // How a leaving machine learns that the cluster has deleted it. Its daemon ends before the commit, so the peer answers on a connection like that of
-// `join`. Without that answer the daemon is started again: either it hears that it was deleted, or it is a member as before.
+// `join`. Without that answer the daemon is started again: either it learns that it was deleted, or it is a member as before.
 import { errorText } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { pause, timeLimit } from "../../kit/time.js";

@@ -88,7 +88,7 @@ const addRecordCommands: Commands = (program, terminal, machine) => {
   addOperation(program, "ban", "keep a group off a node; without a node, off the one where it runs")
     .argument("<group-or-resource>", "as `systole status` shows it, or one of its resources")
     .argument("[node]", "the node that must not run it")
-    .option("--promotion", "let the copy on the node run, but never promote it")
+    .option("--promotion", "let the replica on the node run, but never promote it")
     .option(...YES)
     .addOption(lasting("how long it lasts, e.g. 10m; without it, until `systole clear`"))
     .action(async (group: string, node: string | undefined, options: BanOptions & Lasting) => {

@@ -61,8 +61,14 @@ function alertsOf(self: string, { node, ok, devices }: NodeTest): readonly Alert
   const failed = devices.filter(({ problem, isForOthers }) => problem !== undefined && isForOthers !== true);
   const named = ok || failed.length > 0 ? failed : devices;
   if (named.length === 0) return [];
-  const text = `${self} ${ok ? `can fence ${node}, but not with every device` : `cannot fence ${node}`}`;
-  const reason = `${text}: ${named.map(({ device, problem }) => `${device}: ${problem}`).join("; ")}`;
+  const reason = named.map(({ device, problem }) => `${device} fails (${problem})`).join(", and ");
   const about = [node, ...new Set(failed.map(({ device }) => device))];
-  return [newAlert("cannot-fence", about, { reason, node, tester: self })];
+  return [
+    newAlert("cannot-fence", about, {
+      reason,
+      node,
+      tester: self,
+      how: ok ? "with every device" : undefined,
+    }),
+  ];
 }

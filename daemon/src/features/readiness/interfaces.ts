@@ -73,7 +73,7 @@ function hears(hearing: ReadonlyMap<string, Hearing>, node: string, other: strin
   return hearing.get(node)?.[other]?.includes(medium) === true;
 }
 
-/** `hearing`: of the nodes that could be asked. `isNeighbour`: the ping node is in the network of the medium. `unheardBy`: peers that do not hear this node at all. */
+/** `hearing`: of the nodes that could be asked. `isNeighbour`: the ping node is in the network of the medium. `unheardBy`: peers that do not reach this node at all. */
 export function isBroken(
   self: string,
   medium: string,

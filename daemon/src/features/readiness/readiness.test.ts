@@ -207,15 +207,15 @@ it("writes one event for a problem that lasts and one for its end, and none for 
 });
 
 it.each([
-  ["is not heard, and two peers hear each other", { a: "b c", b: "c", c: "b" }, true],
+  ["is unreachable, and two peers hear each other", { a: "b c", b: "c", c: "b" }, true],
   ["hears nothing, and two peers hear each other", { a: "", b: "a c", c: "a b" }, true],
-  ["is not heard, and only its peer reaches the gateway", { a: "b", b: "gateway" }, true],
-  ["is not heard, but reaches the gateway", { a: "b gateway", b: "gateway" }, false],
-  ["is not heard by its only peer", { a: "b", b: "" }, false],
+  ["is unreachable, and only its peer reaches the gateway", { a: "b", b: "gateway" }, true],
+  ["is unreachable, but reaches the gateway", { a: "b gateway", b: "gateway" }, false],
+  ["is unreachable by its only peer", { a: "b", b: "" }, false],
   ["hears nothing, and its peer hears a node that it cannot ask", { a: "", b: "a c" }, true],
   ["hears only a node that it cannot ask", { a: "c", b: "a c" }, false],
   ["has lost one of two peers", { a: "b", b: "a", c: "" }, false],
-  ["is not heard, and its peer reaches a host of another network", { a: "b", b: "far" }, false],
+  ["is unreachable, and its peer reaches a host of another network", { a: "b", b: "far" }, false],
 ])("the interface of a node that %s", (_, heard: Record<string, string>, isAtFault) => {
   const hearing = Object.entries(heard).map(([node, names]) => {
     const links = names

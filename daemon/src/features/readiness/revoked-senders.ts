@@ -3,11 +3,11 @@ import type { DaemonContext } from "../../node/peers/service.js";
 import { newAlert } from "../../node/problems/problems.js";
 import type { Source } from "./source.js";
 
-const ALERT = newAlert("node-problem", [], {
+const CAUSE = {
   reason: "a machine that was deleted or replaced still runs Systole, and may serve the groups too",
   advice:
-    "run `systole stop` there, and disable its unit; `systole events` has its address (frame.refused, revoked-key)",
-});
+    "Find its address with `systole events` (revoked-key), and run `systemctl disable --now systole` there.",
+};
 
 export function revokedSenders({ handle, model }: DaemonContext): Source {
   let [refused, hadGrown] = [0, false];
@@ -19,7 +19,10 @@ export function revokedSenders({ handle, model }: DaemonContext): Source {
       // The last frames of a member may be under way when its key is revoked.
       const goesOn = hadGrown && refused > before;
       hadGrown = refused > before;
-      return { alerts: goesOn ? [ALERT] : [], awaitsEvent: refused === 0 };
+      return {
+        alerts: goesOn ? [newAlert("node-problem", [], { node: model().self, ...CAUSE })] : [],
+        awaitsEvent: refused === 0,
+      };
     },
   };
 }

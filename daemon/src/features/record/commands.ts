@@ -17,7 +17,7 @@ The exit code is 124 if the cluster does not confirm the record that is shown.
 export const commands: Commands = (program, terminal, machine) => {
   const record = program
     .command("record")
-    .description("show the cluster record: its settings, its conflicts, and how the nodes agree on it")
+    .description("show the cluster state: its settings, its conflicts, and how the nodes agree on it")
     .helpCommand(false)
     .addHelpText("after", HELP);
   record

@@ -1,4 +1,4 @@
-// Shows the cluster record and how the nodes agree on it, and ends its conflicts.
+// Shows the cluster state and how the nodes agree on it, and ends its conflicts.
 import { definePlugin, type Plugin } from "@systole/sdk";
 import { PeerService } from "@systole/sdk/daemon";
 import { commands } from "./commands.js";

@@ -76,7 +76,7 @@ export function lossesOf(target: Target): readonly string[] {
     ),
     ...blocked.map(
       (one) =>
-        `The data on ${one} cannot be compared with the others, and may have writes that no other copy has.`,
+        `The data on ${one} cannot be compared with the others, and may have writes that no other replica has.`,
     ),
     ...(best === undefined || position === undefined || blocked.length > 0
       ? []

@@ -48,7 +48,7 @@ export function promote(
     const answer = await order(machine, "promote", target, options);
     if (!answer.ok) return answer;
     const result = target.isDisabled
-      ? done(`the copy on ${to} is the one that counts; ${advised`systole enable ${group}`} starts it`)
+      ? done(`the replica on ${to} is the one that counts; ${advised`systole enable ${group}`} starts it`)
       : await follow(machine, target, isServing, `${group} is promoted on ${to}`, options, terminal);
     return { ...result, details: { mayLose } };
   };

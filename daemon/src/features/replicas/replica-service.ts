@@ -1,4 +1,4 @@
-// The service `replicas`: gives an operator's order to the copy on this node, and records its author in the journal.
+// The service `replicas`: gives an operator's order to the replica on this node, and records its author in the journal.
 import { logEvent, newEvent } from "@systole/core/events";
 import * as v from "valibot";
 import { Author } from "../../node/control/author.js";

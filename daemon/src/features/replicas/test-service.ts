@@ -1,4 +1,4 @@
-// The service `replica-test`: says why the copy on this node could not start again with its files as they are.
+// The service `replica-test`: says why the replica on this node could not start again with its files as they are.
 import { specOf, startProblemsOf } from "@systole/core";
 import * as v from "valibot";
 import type { Service } from "../../node/peers/service.js";

@@ -18,8 +18,8 @@ export function detailsOf(copy: Copy): string {
 
 export function failoverText(replication: Replication): string {
   const { primary, isFailoverSafe, why, copies } = replication;
-  if (primary === undefined) return `there is no primary: ${why}`;
-  if (!isFailoverSafe) return `a failover would not be safe now: ${why}`;
+  if (primary === undefined) return `there is no primary, because ${why}`;
+  if (!isFailoverSafe) return `a failover would not be safe now, because ${why}`;
   const ready = copies.flatMap(({ node, mayLead, lacks }) => (mayLead && lacks === undefined ? node : []));
   const effects = switchoverCosts(replication, ready).map(({ effect }) => effect);
   return effects.length === 0

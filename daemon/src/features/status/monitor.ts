@@ -21,7 +21,14 @@ import { replicationOf } from "../../node/status/replication.js";
 import type { Replication } from "../../node/status/replication-schema.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { detailsOf, failoverText } from "./copy-words.js";
-import { alertLines, headlineLines, times, withCopiesTogether, type CopiedGroup } from "./status.js";
+import {
+  alertLines,
+  headlineLines,
+  NODE_STATES,
+  times,
+  withCopiesTogether,
+  type CopiedGroup,
+} from "./status.js";
 
 export interface MonitorOptions {
   readonly runDir: string;
@@ -109,10 +116,10 @@ type Group = StatusDocument["groups"][number];
 type UnderWay = NonNullable<StatusDocument["operations"]>[number];
 
 const MONITOR_STYLES: Readonly<Record<string, Style>> = {
-  active: "green",
-  ping: "green",
+  online: "green",
+  reachable: "green",
   started: "green",
-  dead: "red",
+  offline: "red",
   failed: "red",
 };
 const STATE_COLUMNS = 9;
@@ -159,7 +166,11 @@ function row([name = "", state = "", rest = ""]: readonly string[], width: numbe
 function nodeLines({ name, state, links, late }: Node, self: string, view: MonitorView): readonly string[] {
   const { width, output } = view;
   const states = links.map((link) => `${link.name} ${link.state}`).join(", ");
-  const line = row([`${name === self ? "*" : " "} ${name}`, state, states || "-"], width, output);
+  const line = row(
+    [`${name === self ? "*" : " "} ${name}`, NODE_STATES[state], states || "-"],
+    width,
+    output,
+  );
   if (late === undefined) return [line];
   const text = `heard late ${times(late.times)}, by up to ${compact(late.longestMs)}`;
   return [line, paint(output, "yellow", fitted(`    ${text}`, width).trimEnd())];

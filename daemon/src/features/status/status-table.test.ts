@@ -57,7 +57,7 @@ master is stable
     const sample = sampleStatus();
     const one = {
       node: "cluster1",
-      why: "cluster1 is dead, and may still run its groups",
+      why: "cluster1 is offline, and may still run its groups",
       phase: "retrying",
       waitsFor: "attempt 3 begins in 8 s",
       failures: 2,
@@ -67,7 +67,7 @@ master is stable
       plain,
     );
     expect(text.replaceAll(/\s+/g, " ")).toContain(
-      "! cluster1 must be fenced: cluster1 is dead, and may still run its groups; attempt 3 begins in 8 s → if you are sure that its machine is off, run `systole fence confirm cluster1`",
+      "! cluster1 must be fenced: cluster1 is offline, and may still run its groups; attempt 3 begins in 8 s → if you are sure that its machine is off, run `systole fence confirm cluster1`",
     );
   });
 
@@ -210,7 +210,7 @@ master is stable
 
   GROUP                              STATE    WHERE
   web                                started  on bravo
-    alpha is not there; bravo is the only node that can run it
+    alpha is offline; bravo is the only node that can run it
   db                                 starting on 3 of 4 nodes
     promoted on master
     master, bravo: one of its instances runs on each node that it may run on

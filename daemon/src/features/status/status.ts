@@ -6,7 +6,6 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import type { OneNode } from "../../kit/options.js";
 import {
-  fitted,
   sanitize,
   paint,
   sentenceLines,
@@ -28,8 +27,9 @@ import { alertsIn, checkCode } from "../../node/status/alerts.js";
 import { namesText, riskSentences, risksIn } from "../../node/status/forecast.js";
 import { replicationOf } from "../../node/status/replication.js";
 import type { Replication } from "../../node/status/replication-schema.js";
-import type { Alert, StatusDocument } from "../../node/status/status-schema.js";
+import type { Alert, StatusDocument, Summary } from "../../node/status/status-schema.js";
 import { detailsOf, failoverText } from "./copy-words.js";
+import { summaryOf } from "../../node/status/summary.js";
 
 export interface StatusOptions extends OneNode {
   readonly runDir: string;
@@ -49,7 +49,8 @@ export async function status(machine: Machine, options: StatusOptions, terminal:
     terminal.err.write(`systole status: ${sanitize(answer)}\n`);
     return EXIT_CODES.error;
   }
-  const found: StatusDocument = { ...answer, alerts: alertsIn(answer) };
+  const alerts = alertsIn(answer);
+  const found: StatusDocument = { ...answer, alerts, summary: summaryOf({ ...answer, alerts }) };
   const format = options.check === true ? formatCheck : formatStatus;
   terminal.out.write(options.json === true ? jsonText(found) : format(found, terminal.out));
   return options.check === true ? checkCode(found) : EXIT_CODES.ok;
@@ -84,10 +85,8 @@ async function nodeStatus(
 
 /** Smaller shares of CPU time are not reported. */
 const NOTABLE_SHARE = 0.1;
-/** Characters of a node's name that are shown even on a narrow terminal. */
-const MIN_NAME = 8;
 /** Minimum widths: names, states, reasons, dialects, links. */
-const NODE_COLUMNS = [24, 6, 13, 9, 0];
+const NODE_COLUMNS = [24, 7, 13, 9, 0];
 /** Minimum widths: names, states, places. */
 const GROUP_COLUMNS = [36, 8, 0];
 
@@ -95,14 +94,14 @@ type Node = StatusDocument["nodes"][number];
 type Group = StatusDocument["groups"][number];
 
 const STATE_STYLES: Readonly<Record<string, Style>> = {
-  active: "green",
   blocked: "red",
   copying: "yellow",
-  dead: "red",
   failed: "red",
   following: "green",
-  init: "yellow",
-  ping: "green",
+  joining: "yellow",
+  offline: "red",
+  online: "green",
+  reachable: "green",
   primary: "green",
   promoting: "yellow",
   recovering: "yellow",
@@ -112,7 +111,6 @@ const STATE_STYLES: Readonly<Record<string, Style>> = {
   starting: "yellow",
   stopping: "yellow",
   unknown: "yellow",
-  up: "yellow",
   waiting: "yellow",
 };
 
@@ -126,53 +124,58 @@ function heading(...cells: readonly string[]): Row {
   return { cells, style: { style: "bold" } };
 }
 
-/** The state of the node in the first line: `alpha is stable`. */
-function conditionOf({ stable, health, alerts = [], groups }: StatusDocument): {
-  readonly text: string;
-  readonly style: Style;
-} {
-  if (health?.cutOff === true) return { text: "is cut off from its peers", style: "red" };
-  const unserved = alerts.filter(({ level }) => level === "outage").flatMap(({ about }) => about);
-  if (unserved.length > 0) {
-    const all = new Set(groups.map(({ key, copyOf = key }) => copyOf)).size;
-    const count = all === 1 ? "its group" : `${unserved.length} of ${all} groups`;
-    return { text: `sees an outage: no node serves ${count}`, style: "red" };
-  }
-  if (!stable) return { text: "is in transition", style: "yellow" };
-  return alerts.length > 0 ? { text: "is degraded", style: "yellow" } : { text: "is stable", style: "green" };
-}
+const HEADLINES: Readonly<Record<Summary["state"], readonly [label: string, style: Style]>> = {
+  served: ["OK", "green"],
+  degraded: ["DEGRADED", "yellow"],
+  "not-monitored": ["NOT MONITORED", "yellow"],
+  unknown: ["UNKNOWN", "yellow"],
+  outage: ["OUTAGE", "red"],
+};
 
-/** The first lines, without newlines, wrapped at `columns`. */
+/** Whether clients are served, without newlines, wrapped at `columns`. */
 export function headlineLines(status: StatusDocument, output: Output, columns: number): readonly string[] {
-  const { text, style } = conditionOf(status);
-  const name = fitted(status.node, Math.min(sanitize(status.node).length, Math.max(MIN_NAME, columns - 20)));
-  const [first = "", ...others] = wrapped(`${name} ${text}`, "", "  ", columns);
-  const behind = first.slice(name.length);
-  return [
-    `${paint(output, "bold", name)}${behind === "" ? "" : paint(output, style, behind)}`,
-    ...others.map((line) => paint(output, style, line)),
-  ];
+  const { state, text } = summaryOf(status);
+  const [label, style] = HEADLINES[state];
+  const calm = state === "served" && status.stable ? " The cluster is stable." : "";
+  return wrapped(sanitize(`${label}: ${text}${calm}`), "", "  ", columns).map((line) =>
+    paint(output, style, line),
+  );
 }
 
-/** Each alert with its advice. `isStill` leaves out durations, which change all the time. */
+/** Each problem with its advice. `isStill` leaves out durations, which change all the time. */
 export function alertLines(alerts: readonly Alert[], isStill = false): readonly Sentence[] {
-  return alerts.flatMap(({ level, text, advice, forMs = 0 }): readonly Sentence[] => [
-    {
-      text: isStill || forMs < 1000 ? text : `${text} (for ${durationText(forMs - (forMs % 1000))} so far)`,
-      indent: "  ",
-      mark: "! ",
-      style: level === "outage" ? "red" : "yellow",
-    },
-    ...(advice === undefined ? [] : [{ text: advice, indent: "    ", mark: "→ " }]),
-  ]);
+  return alerts.flatMap(({ level, node, text, advice, forMs = 0 }): readonly Sentence[] => {
+    const notes = [
+      node !== undefined && `seen by ${node}`,
+      !isStill && forMs >= 1000 && `for ${durationText(forMs - (forMs % 1000))} so far`,
+    ].filter(Boolean);
+    return [
+      {
+        text: notes.length === 0 ? text : `${text} (${notes.join(", ")})`,
+        indent: "  ",
+        mark: "! ",
+        style: level === "outage" ? "red" : "yellow",
+      },
+      ...(advice === undefined ? [] : [{ text: advice, indent: "    ", mark: "→ " }]),
+    ];
+  });
 }
+
+/** The states of nodes as operators call them. The JSON has heartbeat's words. */
+export const NODE_STATES: Readonly<Record<Node["state"], string>> = {
+  init: "unknown",
+  up: "joining",
+  active: "online",
+  dead: "offline",
+  ping: "reachable",
+};
 
 function nodeRows(node: Node, self: string): readonly (Row | Sentence)[] {
   const mark = node.name === self ? "*" : " ";
-  const links = node.links.map((link) => `${link.name} ${link.state}`).join(", ");
+  const links = node.links.map((link) => `${link.name} ${link.state === "up" ? "up" : "down"}`).join(", ");
   const protocol = node.kind === "ping" || node.dialect === "unknown" ? "-" : node.dialect;
   return [
-    stateRow(`${mark} ${node.name}`, node.state, node.reason, protocol, links || "-"),
+    stateRow(`${mark} ${node.name}`, NODE_STATES[node.state], node.reason, protocol, links || "-"),
     ...nodeRemark(node, node.name === self),
   ];
 }
@@ -335,7 +338,8 @@ function roomOf(output: Output): Room {
 function formatCheck(status: StatusDocument, output: Output): string {
   const room = roomOf(output);
   const { alerts = [] } = status;
-  const said = alerts.some(({ level }) => level === "outage") ? [] : [{ text: status.why, indent: "  " }];
+  const isExplained = status.stable || alerts.some(({ level }) => level === "outage");
+  const said = isExplained ? [] : [{ text: `In transition: ${status.why}.`, indent: "  " }];
   return [
     ...headlineLines(status, output, room.textColumns),
     ...[...said, ...alertLines(alerts)].flatMap((line) => sentenceLines(line, room)),
@@ -384,8 +388,8 @@ function forecastLines({ forecast = [], alerts = [] }: StatusDocument, room: Roo
   const safe = forecast.flatMap(({ group, isSafe }) => (isSafe ? group : []));
   const early = forecast.flatMap(({ group, isEarly }) => (isEarly === true ? group : []));
   const texts = [
-    ...(safe.length === 0 ? [] : [`${namesText(safe)} would still be served without any one node`]),
-    ...(early.length === 0 ? [] : [`${namesText(early)} would be taken over early, before deadtime`]),
+    ...(safe.length === 0 ? [] : [`${namesText(safe)} would survive the failure of any one node.`]),
+    ...(early.length === 0 ? [] : [`${namesText(early)} would be taken over early, before deadtime.`]),
     ...risks.filter((text) => !alerts.some((alert) => alert.text === text)),
   ];
   return texts.length === 0
@@ -402,7 +406,11 @@ function unusualFrames({ counters, sealing }: StatusDocument): number {
 
 function refusedFrames(count: number): Sentence {
   const frames = count === 1 ? "1 frame was" : `${count} frames were`;
-  return { text: `${frames} refused; see --json for the reasons`, indent: "  ", style: "yellow" };
+  return {
+    text: `${frames} refused. \`systole status --json\` has the reasons.`,
+    indent: "  ",
+    style: "yellow",
+  };
 }
 
 // Disabled groups, moves, bans and attributes that operators have set, each with the command that ends it.
@@ -425,13 +433,13 @@ export function recordLines({ record }: Pick<StatusDocument, "record">): readonl
     }),
     // Most are the agents' own, which an operator should not be invited to delete.
     ...(Object.keys(attributes).length > 0
-      ? ["nodes have attributes; `systole attributes list` shows them"]
+      ? ["Nodes have attributes. Run `systole attributes list` to see them."]
       : []),
   ];
 }
 
 function ended(what: string, command: string): string {
-  return `${what}; ${command} ends that`;
+  return `${what}. Run ${command} to end that.`;
 }
 
 // Copies of one group, shown as one row.

@@ -1,4 +1,4 @@
-// Looks at the units of resources again and again. It takes new ones over, orders them before the daemon, so that a shutdown is a planned move, gives
+// Looks at the units of resources again and again. It takes new ones over, orders them before the daemon, so that a shutdown is a switchover, gives
 // exclusive ones to the guard, and reports those that could run on two nodes.
 import { specOf } from "@systole/core";
 import { errorText } from "@systole/core/ports";

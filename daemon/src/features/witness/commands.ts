@@ -37,7 +37,7 @@ const longestLease = (): Option =>
 export const commands: Commands = (program, terminal, machine) => {
   const witness = program
     .command("witness")
-    .description("run a witness: it decides which of two nodes may serve when they cannot hear each other")
+    .description("run a witness: it decides which of two nodes may serve when they cannot reach each other")
     .helpCommand(false)
     .option("--listen <host:port>", "address and port to listen on; required")
     .option("--store <dir>", "directory that keeps leases across restarts; required")

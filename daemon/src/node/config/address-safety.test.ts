@@ -73,7 +73,7 @@ describe("the guard of addresses", () => {
   });
 });
 
-describe("the drain of planned moves", () => {
+describe("the drain of switchovers", () => {
   const drain = (text: string): ReturnType<typeof lease> =>
     lease({ systoleYaml: `addresses: { drain: ${text} }\n` });
 

@@ -35,7 +35,7 @@ export interface AddressSafety {
   readonly probe: boolean;
   /** Whether the next owner of an address ends the connections that clients had to the former one. Absent: it does. */
   readonly tickle?: false;
-  /** How long connections may go on through the former node after a planned move. Undefined: the agent's default. */
+  /** How long connections may go on through the former node after a switchover. Undefined: the agent's default. */
   readonly drainMs: number | undefined;
   readonly cloud?: string;
 }

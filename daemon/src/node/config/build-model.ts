@@ -142,7 +142,7 @@ function resourceSpecs(
   return [...resources, ...members.flatMap((group) => furtherInstances(group, resources, yaml))];
 }
 
-/** The model has only the paths of secret values, so that no status, report or cluster record can contain one. */
+/** The model has only the paths of secret values, so that no status, report or cluster state can contain one. */
 function parametersOf(
   written: NonNullable<ResourceYaml["parameters"]>,
   directory: string,
@@ -248,7 +248,7 @@ function providersOf(
   const needed = {
     membership: "heartbeat",
     policy,
-    // Without a signing key only sealed frames are accepted.
+    // Without a signing key only encrypted packets are accepted.
     ...(authKeys.sign !== undefined && { authenticator: "classic" }),
     transports: transportsOf(cluster),
     companions: CLIENT_API in installation.onDemand ? [CLIENT_API] : [],

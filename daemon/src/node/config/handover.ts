@@ -1,4 +1,4 @@
-// What the configuration says about planned moves: which resources may run on two nodes for a moment, and which groups therefore keep their connections.
+// What the configuration says about switchovers: which resources may run on two nodes for a moment, and which groups therefore keep their connections.
 import type { ClusterModel } from "@systole/core";
 import { isRecord, writtenName, type GroupMember, type GroupSpec } from "@systole/core/ports";
 import type { ResourceMeaning } from "./check-cluster.js";

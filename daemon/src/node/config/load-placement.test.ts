@@ -175,7 +175,7 @@ describe("`isolation` and `no-quorum`", () => {
     ],
     [
       "defaults: { no-quorum: stop }\n",
-      "8:13 yaml.no-quorum: no-quorum is stop, so a node that hears no peer would never serve; set a `quorum`, add a ping node to the media, or write isolation: hold",
+      "8:13 yaml.no-quorum: no-quorum is stop, so a node that reaches no peer would never serve; set a `quorum`, add a ping node to the media, or write isolation: hold",
     ],
     [
       `${QUORUM}defaults: { no-quorum: freeze }\n`,

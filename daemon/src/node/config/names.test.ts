@@ -31,7 +31,7 @@ it.each([
   expect(untypableNames(loaded, new Set([JSON.parse(`"${name}"`) as string]))).toEqual([]);
 });
 
-it("warns of a group whose name is too long for the cluster record, or has a decomposed accent", () => {
+it("warns of a group whose name is too long for the cluster state, or has a decomposed accent", () => {
   expect(untypableNames(withGroup("cafe\u0301"))).toMatchObject([{ severity: "warning", line: 5 }]);
   expect(untypableNames(withGroup("x".repeat(255)))).toEqual([]);
   expect(untypableNames(withGroup("x".repeat(256)))).toMatchObject([{ severity: "warning", line: 5 }]);

@@ -39,14 +39,14 @@ export function quorumSentence(model: ClusterModel): string {
     const two =
       twoNodes === undefined
         ? ""
-        : ` Two nodes may both serve while they cannot hear each other; ${THIRD_VOTE}.`;
+        : ` Two nodes may both serve while they cannot reach each other; ${THIRD_VOTE}.`;
     return `With one node nothing can take over.${two}`;
   }
   const risk = fenceDevices.length > 0 ? "each tries to fence the other" : "both may serve";
   if (count === 2 && !isDecided && (twoNodes !== undefined || !hasVotes))
-    return `With two nodes either can fail, but ${risk} while they cannot hear each other; ${THIRD_VOTE}.`;
+    return `With two nodes either can fail, but ${risk} while they cannot reach each other; ${THIRD_VOTE}.`;
   if (!hasVotes && !isDecided)
-    return `The ${count} nodes have no quorum, so several may serve while they cannot hear each other; docs/partitions.md shows how to add one.`;
+    return `The ${count} nodes have no quorum, so several may serve while they cannot reach each other; docs/partitions.md shows how to add one.`;
   if (!hasVotes) return `The quorum ${quorums.join(" and ")} decides which of the ${count} nodes may serve.`;
   if (count === 2 && !hasDevice)
     return `Two nodes have no majority, so the failure of one can stop the other; ${THIRD_VOTE}.`;

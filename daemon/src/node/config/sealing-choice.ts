@@ -1,7 +1,7 @@
-// Whether this node seals its frames, and where its keys are.
+// Whether this node encrypts its packets, and where its keys are.
 import type { SealMode } from "@systole/core/ports";
 
-/** The settings for sealed frames. */
+/** The settings for encrypted packets. */
 export interface SealingChoice {
   readonly mode: SealMode;
   readonly directory: string;

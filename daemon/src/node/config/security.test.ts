@@ -1,4 +1,4 @@
-// Tests the settings that protect the cluster's messages: crc, sealed frames, and the group that may read the status.
+// Tests the settings that protect the cluster's messages: crc, encrypted packets, and the group that may read the status.
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SecretKey } from "@systole/sdk/internal/node-keys";
@@ -59,7 +59,7 @@ describe("method crc", () => {
     expect(load(files, { facts: hadHeartbeat }).codes).toContain("error authkeys.crc-refused");
   });
 
-  it("is allowed if only sealed frames are accepted", async () => {
+  it("is allowed if only encrypted packets are accepted", async () => {
     const keys = await keysOf("master", "cluster1");
     const yaml = `security: { mode: enforce, keys: ${keys} }\n`;
     expect(load({ authkeys: CRC, "systole.yaml": yaml }).codes).toEqual(["warning authkeys.crc"]);
@@ -70,7 +70,7 @@ describe("method crc", () => {
   });
 });
 
-describe("sealed frames", () => {
+describe("encrypted packets", () => {
   const yaml = (mode: string, keys: string) => `security: { mode: ${mode}, keys: ${keys} }\n`;
 
   it.each(["receive-only", "permissive", "enforce"])(

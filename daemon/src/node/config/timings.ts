@@ -93,7 +93,7 @@ export function checkFastTimes(
   const reasons = [
     ...(facts.isVirtual() ? ["this is a virtual machine, which its host can pause for longer"] : []),
     ...(facts.processors() < 2 ? ["this machine has one processor, which any program can keep busy"] : []),
-    ...(serialPorts.length > 0 ? ["a serial line is too slow for so many status messages"] : []),
+    ...(serialPorts.length > 0 ? ["a serial line is too slow for so many heartbeats"] : []),
     ...(brokers.length > 0 ? ["messages through an MQTT broker can take longer"] : []),
     ...(plugins.some((name) => /quorum-(witness|etcd)$/.test(name))
       ? ["a node stops its groups unless the witness or etcd answers within about a quarter of it"]
@@ -145,7 +145,7 @@ export const PRESETS: Readonly<Record<PresetName, Preset>> = {
       maxRetransmitDelayMs: 250,
     },
     reason:
-      "your own machines on one switch. A busy machine is late by a tenth of a second; a node is dead after ten lost status messages",
+      "your own machines on one switch. A busy machine is late by a tenth of a second; a node is dead after ten lost heartbeats",
   },
   vm: {
     times: {

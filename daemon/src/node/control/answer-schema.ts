@@ -101,7 +101,7 @@ const Step = v.object({
   starts: optional(v.array(v.string()), "with `restart`: resources, in the order in which they start again"),
   handover: optional(
     v.literal(true),
-    "with `stop` and `start`: both are one planned move, in which connections are kept",
+    "with `stop` and `start`: both are one switchover, in which connections are kept",
   ),
   why: v.string(),
 });

@@ -8,7 +8,7 @@ export const CALL_FAILURES = [
   "dead",
   /** The node runs heartbeat, is heard only on a serial line, or lacks the service. */
   "unsupported",
-  /** The node counts as alive but did not accept the call: it does not hear this one, or has just failed. */
+  /** The node counts as alive but did not accept the call: it does not reach this one, or has just failed. */
   "silent",
   /** Frames with crc can be forged, so they carry no calls. */
   "insecure",

@@ -53,9 +53,9 @@ export interface ClusterHandle {
   readonly problemSources: Set<(status: ClusterStatus) => readonly Alert[]>;
   /** A request that may move a group, also a stop, waits for each of these. They never reject. */
   readonly beforeMoves: Set<(request: OperatorRequest, hasObstacles: boolean) => Promise<void>>;
-  /** This node prepares a resource for a planned move after each of these. They never reject. */
+  /** This node prepares a resource for a switchover after each of these. They never reject. */
   readonly beforeHandovers: Set<(resource: string) => Promise<void>>;
-  /** Each may show that a node which is not heard still serves an address. They never reject. */
+  /** Each may show that a node which is unreachable still serves an address. They never reject. */
   readonly portProbes: Set<(resource: string, withinMs?: number) => Promise<boolean>>;
   /** The results of the operations of services pass through each of these. One that rejects changes nothing. */
   readonly reviews: Set<Review>;
@@ -84,10 +84,10 @@ export interface ClusterHandle {
   planRequest(request: OperatorRequest): RequestPlan | undefined;
   /**
    * Replaces the groups, resources and placement rules. Throws a `SystoleError`, and changes nothing, when it cannot.
-   * `agreed`: the configuration text in the cluster record that this change applies.
+   * `agreed`: the configuration text in the cluster state that this change applies.
    */
   reconfigure(model: ClusterModel, agreed?: string): Promise<void>;
-  /** Calls `listener` when the cluster record may have changed. */
+  /** Calls `listener` when the cluster state may have changed. */
   onRecord(listener: () => void): void;
   /** Calls `listener` when a peer says that it has deleted this node, or revoked its key. */
   onExpelled(listener: () => void): void;

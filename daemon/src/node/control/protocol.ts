@@ -65,7 +65,7 @@ const FENCE_OPERATIONS = [timed("fence", { node: Name }), timed("fence-confirm",
 /** Longest value of an attribute. */
 const attributeValue = v.optional(text(4096));
 
-/** Operations on the cluster record, which all nodes keep. Variants are commands of their own, because an older daemon would ignore a new field. */
+/** Operations on the cluster state, which all nodes keep. Variants are commands of their own, because an older daemon would ignore a new field. */
 const RECORD_OPERATIONS = [
   timed("ban", { group: Name, node: v.optional(Name), forMs }),
   timed("ban-promotion", { group: Name, node: v.optional(Name), forMs }),

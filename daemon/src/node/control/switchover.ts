@@ -72,7 +72,7 @@ function whyNoSuccessor(replication: Replication, { policy }: Known): string | u
   const reasons = copies
     .filter(({ node }) => node !== primary)
     .map((copy) =>
-      copy.mayLead ? `an operator has banned the copy on ${copy.node}` : whyUnfit(group, copy),
+      copy.mayLead ? `an operator has banned the replica on ${copy.node}` : whyUnfit(group, copy),
     );
   return `no standby can take ${group} over from ${primary} now: ${reasons.join("; ")}; to stop it all the same, run ${advised`systole disable ${group}`}`;
 }

@@ -31,19 +31,27 @@ export class StopSignals {
 
 /** The answer to `systole stop`, such as `web runs on bravo; alpha has stopped`. */
 export function answerToStop(
-  { self, policy: { groups } }: ClusterStatus,
+  { self, nodes: members, policy: { groups } }: ClusterStatus,
   { exitCode, reason }: Awaited<ClusterHandle["done"]>,
 ): Answer {
   if (exitCode !== EXIT_CODES.ok)
     return { ok: false, reason: `the daemon has stopped, but not cleanly: ${reason}` };
   const names = [...new Set(groups.map(({ key, copyOf = key }) => copyOf))];
+  const isLast = !members.some(
+    ({ name, kind, state }) => kind === "normal" && name !== self && state === "active",
+  );
+  if (isLast && names.length > 0)
+    return {
+      ok: true,
+      reason: `stopped ${firstOnes(names).join(", ")}, because no other node is online; ${self} has stopped`,
+    };
   const states = names.map((name) => {
     const instances = groups.filter(({ key, copyOf = key }) => copyOf === name);
     const running = instances.filter(({ owner }) => owner !== undefined && owner !== self);
     const nodes = running.map(({ owner, state }) => (state === "started" ? owner : `${owner} (${state})`));
     return nodes.length > 0
       ? `${name} runs on ${nodes.join(", ")}`
-      : `${name} runs on no node now: ${instances[0]?.why}`;
+      : `${name} runs on no node now, because ${instances[0]?.why}`;
   });
   return { ok: true, reason: [...firstOnes(states), `${self} has stopped`].join("; ") };
 }

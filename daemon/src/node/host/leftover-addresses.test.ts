@@ -3,7 +3,7 @@ import type { HeldAddress, Network } from "@systole/core/ports";
 import { expect, it } from "vitest";
 import { removeLeftovers } from "./leftover-addresses.js";
 
-it("removes what planned moves have left, also on kernels that do not mark addresses", async () => {
+it("removes what switchovers have left, also on kernels that do not mark addresses", async () => {
   const held = new Set(["10.0.0.1", "10.0.0.102", "10.0.0.103"]);
   const rules = new Set(["10.0.0.101", "10.0.0.102", "10.0.0.103"]);
   const network = {

@@ -49,7 +49,7 @@ export async function removeLeftovers(network: Network): Promise<Cleared> {
 }
 
 /**
- * Removes silent addresses of planned moves that a dead daemon did not complete, and the rules of all addresses that this host does not have. Where
+ * Removes silent addresses of switchovers that a dead daemon did not complete, and the rules of all addresses that this host does not have. Where
  * that fails, the rules stay, and the address stays silent.
  */
 async function removeHandovers({ addresses, handover }: Network): Promise<void> {

@@ -94,7 +94,7 @@ describe("a status message of the engine", () => {
     return receiver.heard();
   };
 
-  it("feeds the watchdog before half of its time has passed; without status messages it is not fed", async () => {
+  it("feeds the watchdog before half of its time has passed; without heartbeats it is not fed", async () => {
     const manager = find({ NOTIFY_SOCKET: path, WATCHDOG_USEC: "1000000" });
     const everyTenthMs = Array.from({ length: 21 }, (_, index) => index * 100);
     const fed = pulses(manager, everyTenthMs).filter((text) => text === "WATCHDOG=1");

@@ -98,7 +98,7 @@ it("gives up a node that ignores calls after two seconds", async () => {
   expect(await called).toMatchObject({ code: "silent" });
 });
 
-it("ends a call and aborts its service when the node counts as dead", async () => {
+it("ends a call and aborts its service when the node counts as offline", async () => {
   const { call, caller, answer } = pair();
   answer.mockImplementation(() => new Promise(() => caller.nodeDied("cluster1")));
   expect(await call("")).toMatchObject({ code: "lost" });

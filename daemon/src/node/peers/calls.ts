@@ -104,11 +104,11 @@ export class Calls {
         `the cluster has no such node; its nodes are ${nodes.map((one) => one.name).join(", ")}`,
       );
     if (node.state === "dead")
-      return failure("dead", node.reason === "stopped" ? "its daemon is stopped" : "the node is dead");
-    if (node.heardAtMs === undefined) return failure("dead", "the node has not been heard yet");
+      return failure("dead", node.reason === "stopped" ? "its daemon is stopped" : "the node is offline");
+    if (node.heardAtMs === undefined) return failure("dead", "the node has not been reachable yet");
     if (node.dialect === "heartbeat") return failure("unsupported", "the node runs heartbeat");
     if (this.context.handle.status().policy.unheardBy?.includes(name) === true)
-      return failure("silent", "it does not hear this node");
+      return failure("silent", "it does not reach this node");
     const links = node.links.filter(({ state }) => state === "up");
     // A serial line is named by the path of its device.
     if (links.length > 0 && links.every((link) => link.name.startsWith("/")))

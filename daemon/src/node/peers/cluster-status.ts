@@ -5,7 +5,7 @@ import type { NodeView } from "@systole/core/ports";
 import * as v from "valibot";
 import { background, pause } from "../../kit/time.js";
 import { checked, failure, unansweredAmong, type NodeAnswer } from "../control/call-answers.js";
-import { declarationOf } from "../problems/problems.js";
+import { declarationOf, isProblem } from "../problems/problems.js";
 import { isOfOneNode } from "../status/alerts.js";
 import type { JointForecast } from "../status/forecast.js";
 import { Replication } from "../status/replication-schema.js";
@@ -27,7 +27,7 @@ const Problems = v.object({
   alerts: v.array(PeerAlert),
   /** The last failure of groups whose failures the node remembers. */
   failures: v.array(v.object({ group: v.string(), reason: v.string() })),
-  /** Groups whose open connections the node still serves after a planned move. */
+  /** Groups whose open connections the node still serves after a switchover. */
   drains: v.optional(v.array(v.string()), []),
   standpoint: v.optional(PeerStandpoint),
 });
@@ -106,8 +106,8 @@ function withDrains(
   return groups.map((group) => {
     const notes = [...problems]
       .filter(([, { drains }]) => drains.includes(group.key))
-      .map(([node]) => `${node} drains: it serves older connections until they end or \`drain\` is over`);
-    return { ...group, why: [group.why, ...notes].join("; ") };
+      .map(([node]) => `${node} still serves older connections`);
+    return { ...group, why: [group.why, ...notes].join(", and ") };
   });
 }
 
@@ -174,11 +174,10 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
   const shown = new Set(alerts.map(identity));
   for (const [node, found] of problems)
     for (const alert of found.alerts) {
-      // The nodes that it would delete may serve.
-      const isMisled = status.isolation?.serves === true && alert.advice?.includes("node delete") === true;
-      const advice = isMisled && { advice: `repair the network between ${node} and the other nodes` };
-      if (!shown.has(identity(alert)))
-        alerts.push({ ...alert, ...advice, node, text: `on ${node}: ${alert.text}` });
+      // This side has the quorum, so the peer must not be advised to delete its nodes.
+      const isMisled = status.isolation?.serves === true && isProblem(alert, "may-not-serve");
+      const advice = isMisled && { advice: `Repair the network between ${node} and the other nodes.` };
+      if (!shown.has(identity(alert))) alerts.push({ ...alert, ...advice, node });
       shown.add(identity(alert));
     }
   const groups = status.groups.map((group) => {

@@ -28,7 +28,7 @@ const Losses = v.pipe(
 );
 
 export interface Cost {
-  /** `service`: groups would stop. `commits`: no other copy may have them. `spare`: groups would no longer survive the loss of another node. */
+  /** `service`: groups would stop. `commits`: no other replica may have them. `spare`: groups would no longer survive the loss of another node. */
   readonly of: "service" | "commits" | "spare" | SwitchoverCost["of"];
   readonly cause: Risk["cause"];
   readonly groups: readonly string[];

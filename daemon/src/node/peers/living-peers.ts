@@ -16,7 +16,7 @@ export function livingNodes(status: ClusterStatus): readonly string[] {
   return [...new Set([self, ...members.filter((name) => !unreached.includes(name))])].toSorted();
 }
 
-/** Returns the nodes in `names` that this node does not hear. */
+/** Returns the nodes in `names` that this node does not reach. */
 export function unheardNodes({ nodes }: ClusterStatus, names: readonly string[]): readonly string[] {
   const heard = nodes.filter(({ state }) => state === "up" || state === "active").map(({ name }) => name);
   return names.filter((name) => !heard.includes(name));

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { Rounds } from "./rounds.js";
 
 it.each([
-  { what: "after its time without status messages", endsMs: 2000 },
+  { what: "after its time without heartbeats", endsMs: 2000 },
   { what: "with the last status message before its time", pulseMs: 1700, endsMs: 1700 },
   { what: "with no earlier one", pulseMs: 1200, endsMs: 2000 },
   { what: "with the slow check in a calm cluster", awaitsEvent: true, endsMs: 32_000 },

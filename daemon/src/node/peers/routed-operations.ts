@@ -94,7 +94,7 @@ function nodeFor({ command, name }: RoutedOperation, { self, policy }: ClusterSt
 function notReached({ nodes }: ClusterStatus): string {
   const missing = nodes.flatMap(({ name, kind, state, dialect }) => {
     if (kind !== "normal") return [];
-    if (state === "dead" || state === "init") return `${name} (not heard)`;
+    if (state === "dead" || state === "init") return `${name} (unreachable)`;
     return dialect === "heartbeat" ? `${name} (runs heartbeat)` : [];
   });
   return missing.length === 0 ? "" : `, except ${missing.join(", ")}`;

@@ -34,7 +34,7 @@ export interface DaemonContext {
   /** Writes to the log and the journal. */
   readonly log: Logger;
   readonly events: RecentEntries;
-  /** This node sends and accepts only sealed frames. Otherwise the network can read calls, though it cannot forge or replay them. */
+  /** This node sends and accepts only encrypted packets. Otherwise the network can read calls, though it cannot forge or replay them. */
   readonly isSealed: () => boolean;
   /** Calls a service of a node, which may be this one. Never rejects. */
   readonly call: (

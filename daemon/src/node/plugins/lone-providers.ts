@@ -123,7 +123,7 @@ export async function composeBlueprint(machine: Machine, model: ClusterModel): P
   );
 }
 
-/** With sealed frames the simulator signs instead, because it has no secret keys of other nodes. */
+/** With encrypted packets the simulator signs instead, because it has no secret keys of other nodes. */
 function signing(model: ClusterModel): ClusterModel {
   if (model.providers.authenticator !== undefined) return model;
   const keys = [{ index: 1, method: "sha1", key: "a key of the simulator alone" }];

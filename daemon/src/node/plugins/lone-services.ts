@@ -16,7 +16,7 @@ import { MemoryAttributes, MemoryClusterValues } from "@systole/sdk";
 import { silent } from "../../kit/logger.js";
 import type { Machine } from "../../kit/machine.js";
 
-/** Without a cluster there are no status messages, and no address has a lease. */
+/** Without a cluster there are no heartbeats, and no address has a lease. */
 const NO_PULSE: Pulse = { onPulse: () => () => undefined };
 
 /** Without a model the cluster has one node. */

@@ -91,19 +91,19 @@ export const DOCTOR_PROBLEMS = {
   },
   "fence-device-silent": {
     text: "the fence device {device} does not answer: {reason}",
-    matters: "a silent node that cannot be fenced keeps its groups from starting elsewhere",
+    matters: "an unreachable node that cannot be fenced keeps its groups from starting elsewhere",
     advice: "check the device, its address and its password, and then run `systole fence test {node}`",
   },
   "fence-device-untried": {
     text: "this node has never used the fence device {device}",
-    matters: "if it does not work, the groups of a silent node do not start elsewhere",
+    matters: "if it does not work, the groups of an unreachable node do not start elsewhere",
     advice:
       "run `systole fence test {node}`, which switches nothing; then fence the node once, at a time when it may fail",
     permitsUpdate: true,
   },
   "fence-device-failed": {
     text: "the fence device {device} failed at its last use on {day}: {reason}",
-    matters: "if it fails again, the groups of a silent node do not start elsewhere",
+    matters: "if it fails again, the groups of an unreachable node do not start elsewhere",
     advice:
       "remove the cause, and run `systole fence test {node}`; the finding ends with the next fence that succeeds, such as a drill's",
   },

@@ -1,4 +1,4 @@
-// Tests how the key directory follows the cluster record, and the record the directory.
+// Tests how the key directory follows the cluster state, and the record the directory.
 import { KeyDirectory } from "@systole/sdk/internal/key-directory";
 import { SecretKey } from "@systole/sdk/internal/node-keys";
 import type { ClusterModel } from "@systole/core";
@@ -23,7 +23,7 @@ beforeEach(async () => {
   await directory.writePublic("bravo", [keyIn(OLD)]);
 });
 
-/** Starts a leader that hears bravo. Returns its keys of bravo, and those that it has recorded. */
+/** Starts a leader that reaches bravo. Returns its keys of bravo, and those that it has recorded. */
 async function startedWith(record: Partial<ClusterRecord>) {
   const request = vi.fn<ClusterHandle["request"]>(async () => ({ ok: true, reason: "done" }));
   const status: ClusterStatus = {

@@ -1,4 +1,4 @@
-// Keeps the key directory and the keys in the cluster record the same. A change of the record goes to the directory once. What changes in the directory
+// Keeps the key directory and the keys in the cluster state the same. A change of the record goes to the directory once. What changes in the directory
 // after that, by a rotation or an operator, goes to the record. A key that is revoked here is never trusted again.
 import { join } from "node:path";
 import type { KeyDirectory } from "@systole/sdk/internal/key-directory";
@@ -95,7 +95,7 @@ export class MemberKeys {
     const directory = keyDirectoryOf(this.machine.files, this.init);
     const isKnown = (some: Entry["keys"]): boolean => known.some((key) => some?.includes(key));
     const changed = (change: string): true => (
-      this.init.log.info("key.changed", { node, change, by: "the cluster record" }),
+      this.init.log.info("key.changed", { node, change, by: "the cluster state" }),
       true
     );
     // The first record that a node sees may be older than its directory.

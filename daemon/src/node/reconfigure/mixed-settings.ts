@@ -55,7 +55,7 @@ export function mixingOf(before: Side, after: Side): Mixing {
 }
 
 const NONE_STAYS =
-  "none of the present media stays, so the nodes would not hear each other meanwhile; add the new one with one `systole apply`, and remove the old one with the next";
+  "none of the present media stays, so the nodes would not reach each other meanwhile; add the new one with one `systole apply`, and remove the old one with the next";
 const MAY_STAY = `${NONE_STAYS}; or add --force if both lead to the same peers, as two users of one broker do`;
 const TOO_SHORT = `with a deadtime below ${LEAST_DEAD_MS / 1000} s a new daemon may be too late to adopt the groups; raise it, or add --force if they may restart`;
 

@@ -116,7 +116,7 @@ export class Proposer {
     { overwrite, base: basis, members }: ProposeHow,
   ): string | undefined {
     const { policy } = this.context.handle.status();
-    if (policy.record === undefined) return policy.suspended?.why ?? "the policy has no cluster record";
+    if (policy.record === undefined) return policy.suspended?.why ?? "the policy has no cluster state";
     const { candidate } = base?.state ?? {};
     // Without a majority no candidate can be decided.
     if (candidate !== undefined && members?.force !== true)
@@ -169,7 +169,7 @@ export class Proposer {
     const absent = model().nodes.filter((name) => !living.includes(name));
     if (change.mixing?.needsAll === true && absent.length > 0)
       return unchanged(
-        `this needs nodes that are not heard (${absent.join(", ")}); start them, or restore the connection`,
+        `this needs nodes that are unreachable (${absent.join(", ")}); start them, or restore the connection`,
       );
     const { problems, remarks } = await this.checkOn(living, steps, proposal);
     if (problems.length > 0)

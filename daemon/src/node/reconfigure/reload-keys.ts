@@ -10,7 +10,7 @@ import type { KeysRead } from "./configuration-change.js";
 const SIGNING_PLUGIN = "auth-classic";
 
 export class KeyReload {
-  /** crc signed frames until now. It stays accepted while authkeys lists it, for nodes that do not sign with a key yet. */
+  /** crc signed packets until now. It stays accepted while authkeys lists it, for nodes that do not sign with a key yet. */
   acceptsCrc: boolean;
   private signing: UsableKeys | undefined;
 
@@ -100,7 +100,7 @@ export class KeyReload {
     if ("refused" in read) return { ok: false, reason: read.refused };
     const { mode } = read;
     if (mode !== "enforce" && this.started.model.providers.authenticator === undefined) {
-      const reason = `mode ${mode} needs signed frames too, and this daemon started without authkeys; write that file and restart`;
+      const reason = `mode ${mode} needs signed packets too, and this daemon started without authkeys; write that file and restart`;
       return { ok: false, reason };
     }
     return handle.changeKeys({ kind: "reload", mode });

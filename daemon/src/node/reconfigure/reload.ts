@@ -215,7 +215,7 @@ export class Reloads {
     return JSON.stringify([systoleYaml, overwrite, base, revision?.id, text]);
   }
 
-  /** Keeps the members and keys of this node in step with the cluster record, until the node has left. */
+  /** Keeps the members and keys of this node in step with the cluster state, until the node has left. */
   private async upkeep(
     handle: ClusterHandle,
     nodes: NodeEdits,

@@ -14,7 +14,7 @@ import { normalized, withLineEndsOf } from "../../kit/line-ends.js";
 import { hasNewSecret } from "../config/systole-yaml/reader.js";
 import { MAX_PARSED_CHARACTERS } from "./start-settings.js";
 
-/** A long text is not parsed here, which would delay the daemon's status messages. It is kept private. */
+/** A long text is not parsed here, which would delay the daemon's heartbeats. It is kept private. */
 const addsSecret = (before: string, after: string): boolean =>
   after.length > MAX_PARSED_CHARACTERS || hasNewSecret(before, after);
 

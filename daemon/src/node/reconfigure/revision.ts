@@ -1,4 +1,4 @@
-// The configuration as the cluster record has it: the text of the current systole.yaml, and a last line with all the rest. That line is a comment, so
+// The configuration as the cluster state has it: the text of the current systole.yaml, and a last line with all the rest. That line is a comment, so
 // the whole is valid YAML. decide.ts says how the state changes.
 import { hash } from "node:crypto";
 import type { Answer } from "@systole/core";

@@ -67,7 +67,7 @@ export class RunningConfiguration {
   /** Held while files are fetched from peers. */
   readonly fetches = new Mutex();
   private running: Running;
-  /** The text of the cluster record that the engine was last told. */
+  /** The text of the cluster state that the engine was last told. */
   private confirmed: string | undefined;
   private examined:
     | {

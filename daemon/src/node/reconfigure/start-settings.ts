@@ -19,7 +19,7 @@ import { type Digests, changedFiles, secretName, startFilesOf } from "./secret-f
 
 /** `systole keys` changes these node by node, in steps of its own. So each node keeps its values, whatever a revision has. */
 const OF_KEYS = [["authentication"], ["security", "mode"]];
-/** A longer text is not parsed in the daemon, which would delay its status messages. */
+/** A longer text is not parsed in the daemon, which would delay its heartbeats. */
 export const MAX_PARSED_CHARACTERS = 32_000;
 
 export function liveKeys(installation: Installation): readonly string[] {

@@ -1,4 +1,4 @@
-// systole.yaml.agreed: the revisions with which the next daemon of this node starts, before it can read the cluster record. The file is beside
+// systole.yaml.agreed: the revisions with which the next daemon of this node starts, before it can read the cluster state. The file is beside
 // systole.yaml, so a node that has lost its state directory still does not start with edits that were never applied.
 import { resolve } from "node:path";
 import type { Files } from "@systole/core/files";

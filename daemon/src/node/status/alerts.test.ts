@@ -144,13 +144,13 @@ describe("while every group is served, an alert reports", () => {
     expect(said(without("cluster1", "silent"))[0]).toMatchObject({
       level: "degraded",
       name: "node-silent",
-      text: "cluster1 is not heard; no node can take over if master fails",
+      text: "cluster1 is unreachable; no node can take over if master fails",
     });
     expect(names(without("cluster1", "stopped"))).toEqual(["degraded node-stopped"]);
     expect(names(without("10.10.180.1", "silent"))).toEqual(["degraded ping-node-silent"]);
   });
 
-  it("the keys as the likely cause, if a node was never heard and frames have an unknown key", () => {
+  it("the keys as the likely cause, if a node was never reachable and frames have an unknown key", () => {
     const adviceWith = (generation: number, framesRefused: Record<string, number>) => {
       const status = without("cluster1", "silent");
       const nodes = status.nodes.map((node) => ({ ...node, generation }));
@@ -178,7 +178,7 @@ describe("while every group is served, an alert reports", () => {
     };
     expect(said(status).map(({ name, text }) => `${name}: ${text}`)).toEqual([
       "disk-full: master cannot write its state (/s) and its journal (/s/journal): the disk is full",
-      "link-dead: cluster1 is not heard over eth1",
+      "link-dead: cluster1 is unreachable over eth1",
       "quorum-silent: the quorum witness is not available: connection refused",
     ]);
   });

@@ -1,12 +1,13 @@
 // Alerts: problems that need an operator, the worst first, each with advice. `systole status` begins with them; `--check` derives its exit code from them.
-import { advised } from "@systole/core/command-lines";
 import { groupBy } from "../../kit/group-by.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { declarationOf, isProblem, newAlert } from "../problems/problems.js";
-import { namesText, riskSentences, risksIn } from "./forecast.js";
+import { namesAre, namesText, riskSentences, risksIn } from "./forecast.js";
 import { replicationBehind, replicationOf } from "./replication.js";
 import { replicationAlerts } from "./replication-alerts.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
+import { isUnreachable, votedElsewhere } from "./summary.js";
+import { adviceOf, type Remedy, remedyFor, wayToQuorum } from "./remedies.js";
 
 /** The alerts in a document of any version; the first daemons sent none. */
 export function alertsIn(status: StatusDocument): Alert[] {
@@ -42,7 +43,7 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     // Two features may find the same.
     ...new Map(others.map((alert) => [alert.text, alert])).values(),
     ...operatorAlerts(status).map(explained),
-    ...(status.problems ?? []).map((problem) => newAlert("node-problem", [], { reason: problem })),
+    ...(status.problems ?? []).map((reason) => newAlert("node-problem", [], { node: status.node, reason })),
   ];
   return all.toSorted((one, other) => rank(one) - rank(other));
 }
@@ -57,7 +58,8 @@ function rank({ level }: Alert): number {
 
 function ownAlerts(status: Situation): readonly Alert[] {
   const { node, health, isolation, addressGuard } = status;
-  const holder = holderOf(status);
+  const vote = votedElsewhere(status);
+  const holder = vote && `${vote.name === "majority" ? "the witness" : vote.name} says that ${vote.reason}`;
   const lost = (health?.carriers ?? []).filter(({ state }) => state === "lost");
   const names = lost.map((carrier) => carrier.interface);
   const isCutOff = health?.cutOff === true;
@@ -79,13 +81,6 @@ function ownAlerts(status: Situation): readonly Alert[] {
   ];
 }
 
-/** A forced deletion needs no quorum, if it names all members that are not heard. */
-function wayToQuorum({ nodes, agreement }: Situation): string | undefined {
-  const missing = nodes.flatMap(({ name, kind, state }) => (kind !== "ping" && state === "dead" ? name : []));
-  if (agreement?.by !== "consensus" || missing.length === 0) return undefined;
-  return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run ${advised`systole node delete ${missing} --force`}`;
-}
-
 /** Places with the same reason share one alert, because state and journal are usually on one disk. */
 function diskAlerts({ node, disks = [] }: Situation): readonly Alert[] {
   return [...new Set(disks.map(({ reason }) => reason))].map((reason) => {
@@ -104,9 +99,9 @@ function fenceAlerts({ fencing = [] }: Situation): readonly Alert[] {
 function watchdogAlerts({ node, nodes }: Situation): readonly Alert[] {
   return nodes.flatMap(({ name, state, watchdog }) => {
     if (watchdog?.state === "unused" && state === "active") {
-      const advice = `give ${name} the same version and configuration, and run \`systole restart-daemon\` there`;
-      const reason = `${name} does not fence by watchdog, so ${node} cannot count on that`;
-      return newAlert("cannot-fence", [name], { reason, node: name, tester: node, advice });
+      const advice = `Give ${name} the same version and configuration, and run \`systole restart-daemon\` there.`;
+      const reason = `${name} does not fence by watchdog`;
+      return newAlert("cannot-fence", [name], { reason, node: name, tester: node, how: undefined, advice });
     }
     if (name !== node || watchdog?.state !== "armed" || watchdog.reason === undefined) return [];
     return newAlert("mailbox-unusable", [node], { node, reason: watchdog.reason });
@@ -115,7 +110,7 @@ function watchdogAlerts({ node, nodes }: Situation): readonly Alert[] {
 
 function nodeAlerts(status: Situation): readonly Alert[] {
   const { node, nodes, health, counters } = status;
-  // A node that is cut off hears no peer, even if all of them run.
+  // A node that is cut off reaches no peer, even if all of them run.
   if (health?.cutOff === true) return [];
   const silent = silentNodes(status);
   const others = nodes.filter(({ name, kind }) => kind === "normal" && name !== node);
@@ -130,10 +125,13 @@ function nodeAlerts(status: Situation): readonly Alert[] {
         ? newAlert("arbiter-silent", [name], { arbiter: name, node })
         : [];
     if (silent.includes(one)) {
-      const silence = generation === 0 ? "has not been heard since this daemon started" : "is not heard";
+      const silence =
+        generation === 0
+          ? `${node} has had no heartbeat from it since its own start.`
+          : "Its heartbeats have stopped.";
       const advice =
         generation === 0 && "unknown-key" in counters.framesRefused
-          ? `frames arrive with a key that ${node} does not have, so compare the keys of both nodes; those from a backup may be too old (docs/guides/backup.md#old-keys)`
+          ? `Packets arrive with an unknown key, so compare \`systole keys status\` on both nodes. A backup may have old keys (docs/guides/backup.md#old-keys).`
           : undefined;
       return newAlert("node-silent", [name], { node: name, silence, last, advice });
     }
@@ -169,7 +167,7 @@ function silentQuorums({ quorums = [], isolation }: Situation): ReadonlyMap<stri
     .filter(({ answers }) => !answers)
     .map(({ name, reason = "it does not answer" }) => ({
       name,
-      reason: name === "majority" ? `its witness, bucket or ping host fails: ${reason}` : reason,
+      reason: name === "majority" ? `its witness, bucket or ping host fails (${reason})` : reason,
     }));
   return new Map([...unreachable, ...unanswered].map(({ name, reason }) => [name, reason]));
 }
@@ -202,7 +200,7 @@ function operatorAlerts({ record }: Situation): readonly Alert[] {
       newAlert(`node-${mode}`, [node], { node, why: undefined }),
     ),
     ...(maintenance === "cluster"
-      ? [newAlert("maintenance", [], { what: "the whole cluster", group: undefined })]
+      ? [newAlert("maintenance", [], { what: "The whole cluster", group: undefined })]
       : maintenance.map((group) => newAlert("maintenance", [group], { what: group, group }))),
   ];
 }
@@ -212,22 +210,9 @@ function operatorAlerts({ record }: Situation): readonly Alert[] {
 /** Alerts are computed from the status document, so that the command can compute them for a daemon of an earlier version. */
 export type Situation = Omit<StatusDocument, "alerts">;
 
-/** Nodes that are not heard and were not stopped. What they run is unknown. */
+/** Nodes that are unreachable and were not stopped. What they run is unknown. */
 function silentNodes({ node, nodes }: Situation): readonly StatusDocument["nodes"][number][] {
-  return nodes.filter(
-    ({ name, kind, state, reason }) =>
-      kind === "normal" && name !== node && (state === "init" || (state === "dead" && reason !== "stopped")),
-  );
-}
-
-/** The node that has the quorum and therefore serves, in the words of the quorum. Undefined: not known. */
-function holderOf({ isolation }: Situation): string | undefined {
-  if (isolation === undefined || isolation.serves) return undefined;
-  // A denial has a reason only if the quorum knows which node holds it.
-  const denied = isolation.quorum.find(({ answer, reason }) => answer === "denied" && reason !== undefined);
-  return denied === undefined
-    ? undefined
-    : `${denied.name === "majority" ? "the vote of the witness or bucket" : denied.name}: ${denied.reason}`;
+  return nodes.filter((one) => one.name !== node && isUnreachable(one));
 }
 
 // Groups that no node serves, and groups that some nodes cannot run.
@@ -241,8 +226,8 @@ export const MOVE_MS = 60_000;
 interface Outage {
   readonly kind: "unserved" | "unseen" | "unpromoted" | "moving" | "left-alone";
   readonly why: string;
-  /** An operator has to repair something first. */
-  readonly failed: boolean;
+  /** Absent: the general advice of its problem. */
+  readonly remedy?: Remedy | undefined;
   /** It is handed over or changed without a gap. */
   readonly isServed: boolean;
   /** The replicated group that has no primary: this one, or one that it needs. */
@@ -266,24 +251,26 @@ function outageOf(key: string, copies: readonly Group[], status: Situation): Out
   if (isServed && copies.some(({ resources }) => resources.some(({ state }) => state === "failed")))
     return undefined;
   // A group that failed may try to start for ever, so it does not count as moving.
-  const isMoving = isServed || (!stable && !failed && unservedMsOf(copies) < MOVE_MS);
+  const isBlocked =
+    failed || status.isolation?.serves === false || copies.some(({ cause }) => cause === "fencing");
+  const isMoving = isServed || (!stable && !isBlocked && unservedMsOf(copies) < MOVE_MS);
   const unseen = isLeftAlone || isMoving ? undefined : copies.find((one) => mayRunUnheard(one, status));
-  if (unseen !== undefined) return { kind: "unseen", why: unseen.why, failed, isServed };
+  if (unseen !== undefined) return { kind: "unseen", why: unseen.why, isServed };
   const kind = isLeftAlone ? "left-alone" : isMoving ? "moving" : runs ? "unpromoted" : "unserved";
   const replication = replicationBehind(key, status);
   if (replication !== undefined && replication.primary === undefined && !isLeftAlone && !isMoving)
     return {
       kind: "unpromoted",
       why: replication.why ?? "",
-      failed: false,
       isServed,
       lacksPrimary: replication.group,
     };
   const explained = copies.find(({ state }) => state === "failed") ?? copies[0];
-  return { kind, why: explained?.why ?? "", failed, isServed };
+  const remedy = isMoving || isLeftAlone ? undefined : remedyFor(copies, failed, status);
+  return { kind, why: explained?.why ?? "", remedy, isServed };
 }
 
-/** It is left with a node that this one does not hear. The reason names a member that does, and then that node. */
+/** It is left with a node that this one does not reach. The reason names a member that does, and then that node. */
 function mayRunUnheard({ cause, about }: Group, status: Situation): boolean {
   return cause === "unheard" && silentNodes(status).some(({ name }) => name === about?.[1]);
 }
@@ -294,7 +281,7 @@ function unservedMsOf(copies: readonly Group[]): number {
 
 /** Groups with the same reason share one alert, so that an outage of hundreds of groups takes one line. */
 function groupAlerts(status: Situation): readonly Alert[] {
-  if (holderOf(status) !== undefined) return [];
+  if (votedElsewhere(status) !== undefined) return [];
   const outages = [...groupBy(status.groups, ({ key, copyOf = key }) => copyOf)].flatMap(([key, copies]) => {
     const outage = outageOf(key, copies, status);
     return outage === undefined ? [] : { key, outage, forMs: unservedMsOf(copies) };
@@ -306,20 +293,30 @@ function groupAlerts(status: Situation): readonly Alert[] {
 }
 
 function groupAlert(
-  { kind, why, failed, isServed, lacksPrimary }: Outage,
+  { kind, why, remedy, isServed, lacksPrimary }: Outage,
   keys: readonly string[],
   forMs: number,
   status: Situation,
 ): Alert {
   if (lacksPrimary !== undefined) {
-    const bound = namesText(keys.filter((key) => key !== lacksPrimary)) || undefined;
-    return { ...newAlert("no-primary", keys, { group: lacksPrimary, bound, why }), forMs };
+    const bound = keys.filter((key) => key !== lacksPrimary);
+    const boundAre = bound.length > 0 ? namesAre(bound) : undefined;
+    const advice = status.isolation?.serves === false ? wayToQuorum(status) : undefined;
+    return { ...newAlert("no-primary", keys, { group: lacksPrimary, boundAre, why, advice }), forMs };
   }
-  const [group] = keys;
-  const fields = { groups: namesText(keys), why, group, failed: failed ? group : undefined };
-  const observer = silentNodes(status).length > 0 ? status.node : undefined;
-  const service = isServed ? "served meanwhile" : "not served yet";
-  return { ...newAlert(`group-${kind}`, keys, { ...fields, observer, service }), forMs };
+  const [group = ""] = keys;
+  const fields = {
+    group,
+    groups: namesText(keys),
+    groupsAre: namesAre(keys),
+    only: status.record?.maintenance === "cluster" ? undefined : group,
+    observer: status.node,
+    service: isServed ? "moving, and served meanwhile" : "down for a start, restart or failover",
+    why,
+    advice: remedy && adviceOf(remedy, group, status),
+    ...(kind === "moving" && !isServed && ({ level: "outage" } as const)),
+  };
+  return { ...newAlert(`group-${kind}`, keys, fields), forMs };
 }
 
 /** One for each node and reason. It is an outage for groups that run on that node all the same, because no other one can serve them. */
@@ -337,7 +334,10 @@ function obstacleAlerts({ groups }: Situation): readonly Alert[] {
       const [level, cannot] = isStuck
         ? (["outage", "runs, but cannot"] as const)
         : (["degraded", "cannot"] as const);
-      return newAlert("cannot-serve", about, { node, cannot, groups: namesText(about), reason, level });
+      return {
+        ...newAlert("cannot-serve", about, { node, cannot, groups: namesText(about), reason, level }),
+        on: node,
+      };
     },
   );
 }
@@ -354,8 +354,16 @@ function spareAlerts(status: Situation): readonly Alert[] {
     const isUnfit = (one: Group): boolean => one.unfitToPromote === true && one.obstacles === undefined;
     if (standbys.length === 0 || !standbys.every(isUnfit)) return [];
     const nodes = standbys.map(({ home }) => home).join(", ");
-    const reason = `no other node would take over ${name}: its agent does not permit a promotion on ${nodes}`;
-    return newAlert("no-spare", [name], { reason, advice: "check that the copies there replicate" });
+    const [what, why] = [
+      `No node can take over ${name}`,
+      `its agent does not permit a promotion on ${nodes}`,
+    ];
+    return newAlert("no-spare", [name], {
+      what,
+      why,
+      group: name,
+      advice: `Check that the instances on ${nodes} replicate.`,
+    });
   });
 }
 
@@ -363,7 +371,9 @@ function spareAlerts(status: Situation): readonly Alert[] {
 function banAlerts(status: Situation): readonly Alert[] {
   if (status.record?.wishes.some(({ kind }) => kind === "ban") !== true) return [];
   const risks = risksIn(status.forecast).filter(({ cause }) => cause === "placement");
-  return riskSentences(risks).map(({ groups, text }) => newAlert("no-spare", groups, { reason: text }));
+  return riskSentences(risks).map(({ groups, what, why }) =>
+    newAlert("no-spare", groups, { what, why, group: groups[0] }),
+  );
 }
 
 /** Groups that are served, but have a failed resource or have failed on other nodes. */

@@ -42,7 +42,7 @@ export function withForecast<Status extends Pick<StatusDocument, "replication">>
     return {
       ...one,
       isFailoverSafe: false,
-      why: risk.group === one.group ? risk.why : `${risk.group}: ${risk.why}`,
+      why: risk.group === one.group ? risk.why : `${risk.group} could not follow, because ${risk.why}`,
     };
   });
   return { ...status, ...(replication && { replication }), forecast };
@@ -52,12 +52,21 @@ export function risksIn(forecast: readonly Forecast[] = []): GroupRisk[] {
   return forecast.flatMap(({ group, risks }) => risks.map((risk) => ({ group, ...risk })));
 }
 
-/** One sentence for the groups that have the same risk. */
-export function riskSentences(risks: readonly GroupRisk[]): readonly { groups: string[]; text: string }[] {
+export interface RiskWords {
+  readonly groups: string[];
+  /** `If alpha fails, web stops` */
+  readonly what: string;
+  readonly why: string;
+  readonly text: string;
+}
+
+/** One entry for the groups that have the same risk. */
+export function riskSentences(risks: readonly GroupRisk[]): readonly RiskWords[] {
   return [...groupBy(risks, ({ without, why }) => `${without} ${why}`).values()].map((alike) => {
     const [{ without, why }] = alike;
     const groups = alike.map(({ group }) => group);
-    return { groups, text: `no node would serve ${namesText(groups)} without ${without}: ${why}` };
+    const what = `If ${without} fails, ${namesText(groups)} ${groups.length > 1 ? "stop" : "stops"}`;
+    return { groups, what, why, text: `${what}. Reason: ${why}.` };
   });
 }
 

@@ -1,17 +1,18 @@
 // The problems of replicated resources. That there is no primary is among the outages of groups, in alerts.ts.
 import { groupBy } from "../../kit/group-by.js";
 import { newAlert } from "../problems/problems.js";
-import { copyText, isCatchingUp } from "./replication.js";
+import { replicaState, isCatchingUp } from "./replication.js";
 import type { Copy, Replication } from "./replication-schema.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 
 export function replicationAlerts({
   replication = [],
-}: Pick<StatusDocument, "replication">): readonly Alert[] {
+  nodes,
+}: Pick<StatusDocument, "replication" | "nodes">): readonly Alert[] {
   return replication.flatMap((one) => [
     ...outageAlerts(one),
     ...one.copies.flatMap((copy) => copyAlerts(one.group, copy)),
-    ...failoverAlerts(one),
+    ...failoverAlerts(one, nodes),
     ...restartAlerts(one),
   ]);
 }
@@ -22,7 +23,10 @@ function outageAlerts({ group, primary, outage: why }: Replication): readonly Al
 
 function copyAlerts(group: string, copy: Copy): readonly Alert[] {
   const { node, state, obstacle, lacks, trouble, notFollowingMs: forMs } = copy;
-  const [about, fields] = [[`${group}@${node}`], { group, node, what: copyText(group, copy) }];
+  const [about, fields] = [
+    [`${group}@${node}`],
+    { group, node, what: `The ${replicaState(group, copy)}`, why: copy.why },
+  ];
   if (state === "blocked") return [newAlert("replica-blocked", about, fields)];
   if (state === "failed") return [newAlert("replica-failed", about, fields)];
   const name = isCatchingUp(copy) ? "replica-catching-up" : "replica-not-following";
@@ -35,10 +39,12 @@ function copyAlerts(group: string, copy: Copy): readonly Alert[] {
 }
 
 /** Where no standby ever takes over by itself, `systole doctor` says so. */
-function failoverAlerts(replication: Replication): readonly Alert[] {
+function failoverAlerts(replication: Replication, nodes: StatusDocument["nodes"]): readonly Alert[] {
   const { group, primary, hasAutomaticFailover, isFailoverSafe, why = "", copies } = replication;
   if (primary === undefined || isFailoverSafe || !hasAutomaticFailover || copies.length < 2) return [];
-  return [newAlert("failover-unsafe", [group], { group, primary, why })];
+  const offline = nodes.find(({ kind, state }) => kind !== "ping" && state === "dead");
+  const advice = offline && `Bring ${offline.name} back.`;
+  return [newAlert("failover-unsafe", [group], { group, primary, why, advice })];
 }
 
 function restartAlerts({ group, copies }: Replication): readonly Alert[] {

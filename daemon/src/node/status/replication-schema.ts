@@ -20,7 +20,7 @@ const Copy = v.object({
       "primary",
       "stopping",
     ]),
-    "`unknown`: its node is not heard; `blocked`: it needs an operator; `failed`: it is tried again; `sealed`: it waits for a new primary",
+    "`unknown`: its node is unreachable; `blocked`: it needs an operator; `failed`: it is tried again; `sealed`: it waits for a new primary",
   ),
   why: optional(v.string(), "a sentence; absent: the state says all"),
   progress: optional(v.number(), "of a copy, rewind or recovery, 0 to 1"),
@@ -69,7 +69,7 @@ export const Replication = v.object({
   outage: optional(v.string(), "why the primary acknowledges no write, as a sentence"),
   hasAutomaticFailover: described(
     v.boolean(),
-    "false: for lack of a third vote or of fencing, a standby takes over only in a planned move",
+    "false: for lack of a third vote or of fencing, a standby takes over only in a switchover",
   ),
   isFailoverSafe: described(
     v.boolean(),

@@ -73,7 +73,7 @@ export function withRealRoles(
     const { role: _role, ...unpromoted } = group;
     if (group.copyOf === found.group) return found.primary === group.home ? group : unpromoted;
     const waits = found.primary === undefined && group.state === "stopped";
-    return waits ? { ...group, why: `${found.group} has no primary: ${found.why}` } : group;
+    return waits ? { ...group, why: `${found.group} has no primary, because ${found.why}` } : group;
   });
 }
 
@@ -84,7 +84,7 @@ export function whyUnsettled({ replication = [] }: WithReplication): string | un
 }
 
 const DOINGS: Readonly<Record<Copy["state"], string>> = {
-  unknown: "is not heard",
+  unknown: "is unreachable",
   stopped: "is stopped",
   waiting: "waits",
   blocked: "is blocked",
@@ -99,10 +99,14 @@ const DOINGS: Readonly<Record<Copy["state"], string>> = {
   stopping: "is stopping",
 };
 
-/** `the copy of db on bravo is being copied (40 %)` */
-export function copyText(group: string, { node, state, progress, why }: Copy): string {
+/** `replica of db on bravo is being copied (40 %)` */
+export function replicaState(group: string, { node, state, progress }: Copy): string {
   const share = progress === undefined ? "" : ` (${percentText(progress)})`;
-  return `the copy of ${group} on ${node} ${DOINGS[state]}${share}${why === undefined ? "" : `: ${why}`}`;
+  return `replica of ${group} on ${node} ${DOINGS[state]}${share}`;
+}
+
+export function copyText(group: string, copy: Copy): string {
+  return `the ${replicaState(group, copy)}${copy.why === undefined ? "" : ` (${copy.why})`}`;
 }
 
 export function percentText(share: number): string {
@@ -134,7 +138,7 @@ export function shortfallOf(before: readonly Replication[], status: WithReplicat
     const now = replicationOf(earlier.resource, status);
     if (now === undefined || earlier.primary === undefined) return [];
     const { group, primary, why, copies } = now;
-    if (primary === undefined) return `${group} has no primary: ${why}`;
+    if (primary === undefined) return `${group} has no primary, because ${why}`;
     const wasFit = ({ node }: Copy, isFit: (copy: Copy) => boolean): boolean =>
       earlier.copies.some((one) => one.node === node && isFit(one));
     const behind = copies.find(
@@ -144,7 +148,7 @@ export function shortfallOf(before: readonly Replication[], status: WithReplicat
     );
     if (behind !== undefined) return whyUnfit(group, behind);
     return earlier.isFailoverSafe && now.hasAutomaticFailover && !now.isFailoverSafe
-      ? `a failover of ${group} is not safe yet: ${why}`
+      ? `a failover of ${group} is not safe yet, because ${why}`
       : [];
   })[0];
 }

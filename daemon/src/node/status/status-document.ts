@@ -160,11 +160,11 @@ export interface ClusterStatus {
   readonly counters: FrameCounters;
   /** Operations of agents on this node, the oldest first. Absent: none. */
   readonly operations?: readonly OperationView[];
-  /** By node: status messages that came late. Absent: not counted. */
+  /** By node: heartbeats that came late. Absent: not counted. */
   readonly lateBeats?: ReadonlyMap<string, LateBeats>;
   /** By living node that has been silent for longer than warntime: for how many milliseconds. */
   readonly silences?: ReadonlyMap<string, number>;
-  /** By peer that does not hear this node: the address from which it sends, if frames for it go to another one. */
+  /** By peer that does not reach this node: the address from which it sends, if frames for it go to another one. */
   readonly sendsFrom?: ReadonlyMap<string, string>;
   /** By group: for how many milliseconds no node has served it. Absent: not measured. */
   readonly unserved?: ReadonlyMap<string, number>;

@@ -55,7 +55,7 @@ const Group = v.object({
   state: RunState,
   servedBy: optional(
     v.string(),
-    "the node that serves it although it is not `started`, as during a planned move",
+    "the node that serves it although it is not `started`, as during a switchover",
   ),
   role: optional(v.literal("promoted"), "absent: not promoted"),
   epoch: described(Count, "the number of the latest claim; the highest wins"),
@@ -111,18 +111,18 @@ const Node = v.object({
   weight: optional(Count, "as set by `systole node weight`; absent: 100"),
   frames: optional(
     v.picklist(["sealed", "signed", "nothing"]),
-    "how the node protects its frames; absent for this node, and when this node does not seal frames",
+    "how the node protects its frames; absent for this node, and when this node does not encrypt packets",
   ),
   site: optional(v.string(), "as set by `systole node site`; absent: none"),
   links: v.array(v.object({ name: v.string(), state: v.picklist(["up", "dead"]) })),
   watchdog: optional(Watchdog, "absent: no fence ends in the watchdog"),
   late: optional(
     v.object({ times: Count, longestMs: Count }),
-    "status messages that came later than warntime since this daemon started; absent: none",
+    "heartbeats that came later than warntime since this daemon started; absent: none",
   ),
   sendsFrom: optional(
     v.string(),
-    "the address from which it sends; only if it does not hear the answering node, which sends to another one",
+    "the address from which it sends; only if it does not reach the answering node, which sends to another one",
   ),
   silentMs: optional(Count, "for how long a living node has been silent; absent: less than warntime"),
 });
@@ -206,7 +206,7 @@ const RecordDocument = v.object({
       ),
       group: v.string(),
       node: v.string(),
-      role: optional(v.literal("promoted"), "of a ban: the copy on the node runs, but is not promoted"),
+      role: optional(v.literal("promoted"), "of a ban: the replica on the node runs, but is not promoted"),
       forMs: optional(Count, "how long it lasts; absent: until `systole clear`"),
     }),
   ),
@@ -265,6 +265,7 @@ export const Alert = v.object({
   name: described(v.string(), "a fixed word for programs, such as `group-unserved`"),
   about: described(v.array(v.string()), "names of groups, nodes or services"),
   node: optional(v.string(), "the peer that reports it; absent: the answering node"),
+  on: optional(v.string(), "the node that has the problem, if `about` names groups"),
   title: optional(v.string(), "what is wrong, as one sentence; absent: `text` says no more"),
   text: described(v.string(), "what is wrong and why, as sentences"),
   advice: optional(v.string(), "what to do, as a sentence"),
@@ -339,7 +340,7 @@ const Status = v.object({
   ),
   unheardBy: optional(
     v.array(v.string()),
-    "peers that the answering node hears, and that do not hear it; absent: none",
+    "peers that the answering node hears, and that do not reach it; absent: none",
   ),
   coordinator: optional(
     v.nullable(v.string()),
@@ -355,14 +356,14 @@ const Status = v.object({
   ),
   sealing: optional(
     v.picklist(["receive-only", "permissive", "enforce"]),
-    "the mode in which this node seals frames; absent: it only signs them",
+    "the mode in which this node encrypts packets; absent: it only signs them",
   ),
   record: optional(
     RecordDocument,
-    "the cluster record: operators' settings and remembered failures; absent: the policy keeps none",
+    "the cluster state: operators' settings and remembered failures; absent: the policy keeps none",
   ),
   agreement: optional(Agreement, "how the nodes agree on the record; absent: the policy keeps none"),
-  isolation: optional(Isolation, "whether this node may serve while it does not hear all its peers"),
+  isolation: optional(Isolation, "whether this node may serve while it does not reach all its peers"),
   quorums: optional(
     v.array(QuorumCheck),
     "whether each quorum answers, even when no decision needs it; absent: not checked",
@@ -380,7 +381,7 @@ const Status = v.object({
   counters: v.object({
     framesRefused: described(
       byName(Count),
-      "refused frames, by reason; `duplicate` is normal with several media",
+      "refused packets, by reason; `duplicate` is normal with several media",
     ),
     framesSent: Count,
     framesReceived: Count,

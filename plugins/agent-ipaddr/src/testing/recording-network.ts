@@ -1,4 +1,4 @@
-// For tests: a network in memory that records the calls of the agent, an address guard, and the rules of planned moves.
+// For tests: a network in memory that records the calls of the agent, an address guard, and the rules of switchovers.
 import {
   type AddressGuard,
   type AddressGuardView,

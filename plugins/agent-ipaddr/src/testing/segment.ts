@@ -88,7 +88,7 @@ export class Segment {
     return this.#run("ip", ["netns", "exec", `${this.#prefix}-${host}`, ...command]);
   }
 
-  /** `host` does not hear the next two ARP questions of `asking`. */
+  /** `host` does not reach the next two ARP questions of `asking`. */
   loseQuestions(host: HostName, asking: HostName): void {
     const rule = `ether saddr ${this.mac(asking)} arp operation request numgen inc mod 1000 < 2 drop`;
     const chain = `chain in { type filter hook input priority -10; ${rule}; }`;

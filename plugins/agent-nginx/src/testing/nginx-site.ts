@@ -165,7 +165,7 @@ interface NginxFixture {
   readonly stop: Operation;
   readonly status: Operation;
   readonly warm: Operation;
-  /** `warm` for a planned move. */
+  /** `warm` for a switchover. */
   readonly handOver: Operation;
   /** Returns the site's resource with these parameters. */
   resource(parameters?: Readonly<Record<string, string>>): ResourceSpec;

@@ -1,6 +1,14 @@
 // Sorts findings and changes of groups into incidents. Pure. Faults that begin close together are one incident.
 import type { GroupChange } from "./group-changes.js";
-import { type Effect, type Fault, type Finding, type Incident, isOpen, isPresent } from "./ledger.js";
+import {
+  type Effect,
+  type Fault,
+  type Finding,
+  type Incident,
+  isOfNode,
+  isOpen,
+  isPresent,
+} from "./ledger.js";
 
 const INCIDENT_LIMITS = {
   /** A fault joins an incident that got one within this time. */
@@ -61,7 +69,9 @@ export function correlate(before: readonly Incident[], seen: Observation): reado
   const waitedFor = new Set(
     open.flatMap(({ effects }) => effects.filter(isUnserved).map(({ group }) => group)),
   );
-  const others = seen.changes.filter(({ group, held }) => held === undefined && !waitedFor.has(group));
+  const isNews = ({ group, held, to }: GroupChange): boolean =>
+    held === undefined && !waitedFor.has(group) && (to !== undefined || !active || !isToldAsWarning(active));
+  const others = seen.changes.filter(isNews);
   return [...closed, ...open.map((one) => withChanges(one, one === active ? others : [], seen))];
 }
 
@@ -103,12 +113,22 @@ function withFindings(incident: Incident, { findings, unheard, nowMs }: Observat
 
 const withoutNumbers = (text: string): string => text.replaceAll(/[\d.]+/g, "");
 
-function hostFor({ subject }: Fault, open: readonly Incident[], nowMs: number): Incident | undefined {
+/** Its readers know it as a small matter, and may not read its updates. */
+const isToldAsWarning = ({ told }: Incident): boolean =>
+  told?.fields.severities.includes("critical") === false;
+
+/** An outage, or the loss of a node, never becomes an update of something smaller. */
+function hostFor(fault: Fault, open: readonly Incident[], nowMs: number): Incident | undefined {
   const isRecent = (atMs: number): boolean => elapsedMs(atMs, nowMs) < INCIDENT_LIMITS.joinMs;
+  const hosts = open.filter((one) => !fault.isOutage || !isToldAsWarning(one));
+  const isSmaller = (one: Incident): boolean =>
+    isOfNode(fault) && isToldAsWarning(one) && !one.faults.some(isOfNode);
   return (
-    open.findLast(
-      ({ faults, activeMs }) => isRecent(activeMs) && faults.some((one) => one.subject === subject),
-    ) ?? open.findLast(({ grownMs }) => isRecent(grownMs) || open.length >= INCIDENT_LIMITS.open)
+    hosts.findLast(
+      ({ faults, activeMs }) => isRecent(activeMs) && faults.some((one) => one.subject === fault.subject),
+    ) ??
+    hosts.findLast((one) => isRecent(one.grownMs) && !isSmaller(one)) ??
+    (open.length >= INCIDENT_LIMITS.open ? open.at(-1) : undefined)
   );
 }
 
@@ -164,7 +184,7 @@ function changed(effect: Effect | undefined, change: GroupChange, nowMs: number)
   if (held === "disabled")
     return { group, path, waitedMs: Math.max(waitedMs, nowMs - unservedSinceMs), held };
   if (to === undefined) return { group, path, waitedMs, unservedSinceMs, held };
-  // A planned move may have brought it to `from` since the last change.
+  // A switchover may have brought it to `from` since the last change.
   const isKnown = path.at(-1) === to && (from === "" || from === to || path.at(-2) === from);
   const steps = from === "" || from === to || path.at(-1) === from ? [to] : [from, to];
   return {

@@ -126,7 +126,7 @@ function patienceMsFor(
 }
 
 function ofAlert(alert: StatusProblem, status: NodeStatus, local: Pick<LocalNode, "traitsOf">): Described {
-  const { about, level, text, advice } = alert;
+  const { about, level, title, text, advice, on } = alert;
   // To a new daemon, a node that was stopped is a silent one.
   const name = alert.name === "node-stopped" ? "node-silent" : alert.name;
   const [first = text.replaceAll(/\d+/g, "")] = about;
@@ -140,12 +140,13 @@ function ofAlert(alert: StatusProblem, status: NodeStatus, local: Pick<LocalNode
   const ofNode = subject === "node" ? first : missed;
   const other = group === undefined ? `${name} ${first}` : `group ${group}`;
   return {
-    // Only the text says which node cannot serve.
-    id: idOf(name, first, name === "cannot-serve" ? text.split(" ")[0] : node),
+    // A problem that becomes an outage is a new fault.
+    id: idOf(name, first, on === undefined ? node : `${on} ${level}`),
     subject: ofNode === undefined ? other : subjectOfNode(ofNode),
     ...(node !== undefined && { node }),
     isOutage: level === "outage",
-    text: safe(node === undefined || text.includes(node) ? text : `${text} (on ${node})`),
+    ...(title !== undefined && { title: safe(title) }),
+    text: safe(text),
     ...(advice !== undefined && { advice: safe(advice) }),
   };
 }
@@ -172,31 +173,40 @@ function ofEvent(entry: JournalEntry): Described | undefined {
       text,
     };
   };
-  if (isResourceFailure(event))
-    return finding(idOf(name, event.fields.resource ?? "", self), `group ${group}`, { node: self });
+  if (isResourceFailure(event)) {
+    const { resource = "" } = event.fields;
+    const title = `${resource} has failed on ${self}.`;
+    return finding(idOf(name, resource, self), `group ${group}`, { node: self, title });
+  }
   if (name === "node.changed" && fields.to === "dead" && fields.node !== self) {
     const { node = "", from, reason } = fields;
     if (from === "init" || from === "ping" || reason === "stopped") return undefined;
-    const text = `${node} ${reason === "restarted" ? "has restarted without notice" : "was not heard"}`;
+    const text = `${node} ${reason === "restarted" ? "has restarted without notice" : "was offline"}.`;
     return finding(idOf("node-silent", node), subjectOfNode(node), { text });
   }
   // A machine that has only paused is never declared dead.
   if (name === "group.taken-early")
     return finding(idOf(name, self, self), subjectOfNode(self), {
       node: self,
-      text: `${self} did not answer for a moment, so ${fields.by} has taken over`,
+      text: `${self} did not answer for a moment, so ${fields.by} has taken over.`,
     });
-  if (name === "daemon.died") return finding(idOf(name, self, self), subjectOfNode(self), { node: self });
+  if (name === "daemon.died")
+    return finding(idOf(name, self, self), subjectOfNode(self), {
+      node: self,
+      title: `The daemon of ${self} has died.`,
+    });
   // It is a part of the loss of this node, which the new owner has reported.
   if (name === "group.yielded" && fields.to !== undefined)
     return finding(idOf(name, fields.to, self), subjectOfNode(self), {
       node: self,
-      text: `${self} and ${fields.to} have both run groups, such as ${group}, while they did not hear each other`,
+      title: `${self} and ${fields.to} had a split brain.`,
+      text: `${self} and ${fields.to} have both run groups, such as ${group}, during a network partition.`,
     });
   if (name === "fence.done") return finding(idOf(name, fields.node ?? ""), subjectOfNode(fields.node ?? ""));
   if (name === "drill.failed" && fields.result === "failed")
     return finding(idOf(name, group), "drill", {
-      text: `the drill of ${group} has failed: ${fields.reason}`,
+      title: `The drill of ${group} has failed.`,
+      text: `The drill of ${group} has failed. Reason: ${fields.reason}.`,
     });
   return undefined;
 }

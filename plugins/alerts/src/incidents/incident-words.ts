@@ -15,8 +15,8 @@ export interface Teller {
   readonly nodes: readonly string[];
   /** Wall time. */
   readonly nowMs: number;
-  /** Whether every group is served, also those that the incident does not concern. */
-  readonly isServed: boolean;
+  /** Whether clients are served, also by groups that the incident does not concern. */
+  readonly service: string;
 }
 
 export function severityOf({ faults, effects }: Incident): IncidentFields["severity"] {
@@ -58,7 +58,8 @@ function titleOf(incident: Incident, teller: Teller): string {
     ...faults.filter(isPresent),
   ];
   const causes = (isUpdate && current.length > 0 ? current : faults).filter(({ isOutage }) => !isOutage);
-  const [cause = ""] = ((causes[0] ?? current[0] ?? faults[0])?.text ?? "").split(/[;:] /);
+  const { text = "", title = text } = causes[0] ?? current[0] ?? faults[0] ?? {};
+  const cause = title.replace(/\.$/, "");
   const more = new Set(causes.map(({ subject }) => subject)).size - 1;
   const what =
     !isUpdate && wereAllDown(incident, teller)
@@ -81,7 +82,7 @@ function outcomeOf(effects: readonly Effect[]): string | undefined {
   if (those === undefined) return undefined;
   const names =
     those.length > 1 ? `${those.length} groups` : shortened(those[0]?.group ?? "", MAX_CLAUSE_CHARACTERS);
-  if (those === unserved) return `${names} ${those.length > 1 ? "are" : "is"} not served`;
+  if (those === unserved) return `${names} ${those.length > 1 ? "are" : "is"} down`;
   const nodes = namesText(those.flatMap(({ path }) => path.slice(-1)));
   if (those === moved && moved.every(({ path }) => path[0] === path.at(-1)))
     return `${names} moved, and back to ${nodes}`;
@@ -89,14 +90,14 @@ function outcomeOf(effects: readonly Effect[]): string | undefined {
 }
 
 function textOf(incident: Incident, teller: Teller): string {
-  const { self, cluster, nowMs, isServed } = teller;
+  const { self, cluster, nowMs, service } = teller;
   const { id, faults, beganMs, closedMs, merged } = incident;
   const present = faults.filter(isPresent);
   const endedMs = Math.max(...faults.map((fault) => fault.endedMs ?? nowMs));
   const state =
     closedMs !== undefined
       ? `The incident is over. It began at ${timeText(beganMs)} and lasted ${durationText(Math.max(1000, endedMs - beganMs))}.`
-      : `${isServed ? "Every" : "Not every"} group is served, as far as ${self} can see. The incident began at ${timeText(beganMs)}.`;
+      : `${service} The incident began at ${timeText(beganMs)}.`;
   const advice = (present.length > 0 ? present : faults).flatMap((fault) => fault.advice ?? []);
   const sections = [
     state,
@@ -108,7 +109,7 @@ function textOf(incident: Incident, teller: Teller): string {
     section("Groups", effectLines(incident, teller)),
     section(
       "What to do",
-      closedMs === undefined ? [...advice, "`systole status` shows the present state"] : [],
+      closedMs === undefined ? [...advice, "Run `systole status` to see the present state."] : [],
     ),
     `Cluster ${cluster}, incident ${id}, reported by ${self}.`,
   ];
@@ -120,15 +121,16 @@ function section(heading: string, all: readonly string[]): string {
   return lines.length === 0 ? "" : [`${heading}:`, ...lines.map((line) => `- ${line}`)].join("\n");
 }
 
-function faultText({ text, times, endedMs, id, eventMs }: Fault): string {
+function faultText({ text, title = text, node, times, endedMs, id, eventMs }: Fault): string {
   // An event has no duration.
-  const isEvent = eventMs !== undefined && !id.startsWith("node-silent");
+  const isOver = endedMs !== undefined && (eventMs === undefined || id.startsWith("node-silent"));
   const notes = [
-    ...(times > 1 && !text.endsWith(" times)") ? [`${times} times`] : []),
-    ...(endedMs === undefined || isEvent ? [] : [`until ${clockText(endedMs).slice(0, 8)}`]),
+    ...(node === undefined ? [] : [`seen by ${node}`]),
+    ...(times > 1 ? [`${times} times`] : []),
+    ...(isOver ? [`until ${clockText(endedMs).slice(0, 8)}`] : []),
   ];
-  // What follows a semicolon is a consequence, which has ended too.
-  const [what = text] = endedMs === undefined || isEvent ? [] : text.split("; ");
+  // The rest of the text may name a consequence, which has ended too.
+  const what = isOver ? title : text;
   return notes.length === 0 ? what : `${what} (${notes.join(", ")})`;
 }
 
@@ -163,8 +165,8 @@ function effectLines(incident: Incident, teller: Teller): readonly string[] {
 function fateOf(effect: Effect): string {
   const [first, ...later] = effect.path;
   if (effect.held === "disabled") return "not started again, because it is disabled";
-  if (effect.held === "maintenance") return "not served, and in maintenance";
-  if (isUnserved(effect)) return `not served${first === undefined ? "" : `, last on ${effect.path.at(-1)}`}`;
+  if (effect.held === "maintenance") return "down, and in maintenance";
+  if (isUnserved(effect)) return `down${first === undefined ? "" : `, last on ${effect.path.at(-1)}`}`;
   if (first === undefined) return "served again";
   return later.length === 0 ? `restarted on ${first}` : `moved from ${first} to ${later.join(", then to ")}`;
 }
@@ -192,18 +194,18 @@ export function sampleFields(
   nowMs: number,
 ): IncidentFields {
   const [lost = self, next = "another node"] = nodes;
-  const advice = "nothing; `systole alerts test` has sent this example";
+  const advice = "Nothing. `systole alerts test` has sent this example.";
   const incident: Incident = {
     id: `test-${nowMs}-${self}`,
     beganMs: nowMs,
     grownMs: nowMs,
     activeMs: nowMs,
     calmMs: 0,
-    faults: [{ id: "", subject: "", isOutage: false, text: `${lost} is not heard`, advice, times: 1 }],
+    faults: [{ id: "", subject: "", isOutage: false, text: `${lost} is offline.`, advice, times: 1 }],
     effects: groups.slice(0, 1).map(({ key }) => ({ group: key, path: [lost, next], waitedMs: 5200 })),
     merged: [],
   };
-  const fields = incidentFields(incident, { self, cluster, nodes, nowMs, isServed: true });
+  const fields = incidentFields(incident, { self, cluster, nodes, nowMs, service: "All groups are served." });
   return {
     ...fields,
     title: `Test: ${fields.title}`,

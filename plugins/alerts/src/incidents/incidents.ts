@@ -21,7 +21,7 @@ import { type Note, Peers } from "./peers.js";
 
 /** A port of a switch may need this long before it forwards. */
 const RECONNECT_MS = 45_000;
-/** How long a new daemon waits for nodes that it has not heard yet. */
+/** How long a new daemon waits for nodes that it has no heartbeat yet. */
 const START_MS = 60_000;
 
 export interface IncidentHost {
@@ -165,7 +165,7 @@ export class Incidents {
   private report(status: NodeStatus): void {
     const { log } = this.host;
     const seen = this.observation(status);
-    const { self, nowMs, findings, changes } = seen;
+    const { self, nowMs, findings } = seen;
     const correlated = correlate(this.ledger.incidents, seen);
     const known = new Set(correlated.filter(isOpen).flatMap(({ faults }) => faults.map(({ id }) => id)));
     const isApart = this.wasApart || this.cutOff !== undefined || status.isolation?.serves === false;
@@ -176,9 +176,7 @@ export class Incidents {
       cluster: this.host.model().name,
       nodes: this.host.model().nodes,
       isSettled: status.stable && !isApart && !isMoreLikely,
-      isServed:
-        changes.every(({ to, held }) => to !== undefined || held === "disabled") &&
-        !findings.some(({ isOutage }) => isOutage),
+      service: serviceOf(status, findings),
     };
     const results = correlated.map((one) => (this.isReady ? announce(one, now) : ([one] as const)));
     const incidents = results.map(([incident]) => incident);
@@ -200,6 +198,12 @@ export class Incidents {
     this.ledger = ledger;
     this.host.save(ledger);
   }
+}
+
+/** An outage that only the active node can see is not in the status of its peers. */
+function serviceOf({ summary }: NodeStatus, findings: readonly Finding[]): string {
+  const outage = summary?.state === "outage" ? undefined : findings.find(({ isOutage }) => isOutage);
+  return outage?.title ?? outage?.text ?? summary?.text ?? "";
 }
 
 /** A witness has named the node that has its lease. That one lives, and knows better what is served. */

@@ -1,5 +1,5 @@
-// The ledger: the open and recent incidents of a cluster. One node writes it, and all keep a copy, so that any of them can continue. Nodes that do not hear
-// each other write it at the same time. A version vector detects that, and one of the two ledgers prevails. It is not in the cluster record, because a side
+// The ledger: the open and recent incidents of a cluster. One node writes it, and all keep a copy, so that any of them can continue. Nodes that do not reach
+// each other write it at the same time. A version vector detects that, and one of the two ledgers prevails. It is not in the cluster state, because a side
 // without a quorum must report too.
 import * as v from "valibot";
 
@@ -29,6 +29,8 @@ const described = {
   /** The only node that can see it. Absent: all can. */
   node: v.optional(v.string()),
   isOutage: v.boolean(),
+  /** What is wrong. Absent: `text` says no more. */
+  title: v.optional(v.string()),
   text: v.string(),
   advice: v.optional(v.string()),
   /** The time of the last event that has shown it. */
@@ -107,6 +109,7 @@ export type Ledger = v.InferOutput<typeof Ledger>;
 export const EMPTY_LEDGER: Ledger = { versions: {}, by: "", atMs: 0, isApart: false, incidents: [] };
 
 export const subjectOfNode = (name: string): string => `node ${name}`;
+export const isOfNode = ({ subject }: Fault): boolean => subject.startsWith(subjectOfNode(""));
 export const isOpen = ({ closedMs }: Incident): boolean => closedMs === undefined;
 export const isPresent = ({ endedMs }: Fault): boolean => endedMs === undefined;
 

@@ -1,4 +1,4 @@
-/** Fuzz targets: sealed frames and keys. @packageDocumentation */
+/** Fuzz targets: encrypted packets and keys. @packageDocumentation */
 import assert from "node:assert/strict";
 import { SystoleError } from "@systole/sdk";
 import {

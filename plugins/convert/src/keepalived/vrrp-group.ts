@@ -98,7 +98,7 @@ function addTracking(
     monitor: { every: "500ms" },
     timeouts: seconds > 10 ? { start: limit, monitor: limit } : undefined,
   });
-  // Stickiness would outweigh small weights. Between equal nodes the promoted copy stays anyway.
+  // Stickiness would outweigh small weights. Between equal nodes the promoted instance stays anyway.
   const group = draft.groups.get(name);
   if (group !== undefined && group["failback"] !== "manual") group["stickiness"] ??= 0;
   draft.groups.set(track, { resources: [track], promotable: {}, never: group?.["never"] });

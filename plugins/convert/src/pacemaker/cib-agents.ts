@@ -26,7 +26,7 @@ function nativeProxy(
   if (agent === undefined || agentClass === "heartbeat") return undefined;
   if (agentClass !== "ocf") {
     draft.todo(
-      `Systole's own agent runs ${agent}, so that planned moves cut no connection. If you have changed its unit or init script, write \`agent: ${agentClass === "lsb" ? "lsb" : "systemd"}:${agent}\` and \`handover: true\`.`,
+      `Systole's own agent runs ${agent}, so that switchovers cut no connection. If you have changed its unit or init script, write \`agent: ${agentClass === "lsb" ? "lsb" : "systemd"}:${agent}\` and \`handover: true\`.`,
       element,
     );
     return { agent };
@@ -162,7 +162,7 @@ function recoveryKeys(
   const timeout = (name: string): string | undefined =>
     (settingsOf(name).get("timeout") ?? properties.get("default-action-timeout"))?.as(parseTimeout);
   const interval = (name: string): string | undefined => operations.get(name)?.one("interval")?.as(parseTime);
-  // Both monitors have one time limit and one reaction. Those of the promoted copy matter most.
+  // Both monitors have one time limit and one reaction. Those of the promoted instance matter most.
   const monitors = ["promoted", "monitor"].filter((name) => operations.has(name));
   const [reaction] = monitors.flatMap((name) => settingsOf(name).get("on-fail") ?? []);
   const onFail = ON_FAIL.get(reaction?.first ?? "");

@@ -271,7 +271,7 @@ export class Constraints {
       forPromotion,
     });
     if (score > -MUST_SCORE) return;
-    // What must avoid an unpromoted copy waits until the copy on its node is promoted.
+    // What must avoid an unpromoted copy waits until the replica on its node is promoted.
     const order = { element, kind: "start-after", score: 1, role: "promoted" } as const;
     if (isUnpromoted) this.relations.push({ ...order, first: second, second: first });
     else if (leading === "unpromoted" && first.family.isPromotable)

@@ -208,7 +208,7 @@ export function addQuorum(files: PacemakerFiles, nodes: number, mayFreeze: boole
   if (!hasMajority(files, nodes)) {
     if (nodes > 1)
       draft.todo(
-        "There is no quorum: a node that hears no peer fences it if it can, and serves, also after its own start. Add a witness or a ping node (docs/partitions.md), and remove `no-quorum`.",
+        "There is no quorum: a node that reaches no peer fences it if it can, and serves, also after its own start. Add a witness or a ping node (docs/partitions.md), and remove `no-quorum`.",
         policy,
       );
     return "ignore";

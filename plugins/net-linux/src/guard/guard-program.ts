@@ -211,7 +211,7 @@ class Guard {
 }
 
 /**
- * Removes the rules of planned moves that the daemon did not complete. Not before the addresses are gone, because a silent address would answer
+ * Removes the rules of switchovers that the daemon did not complete. Not before the addresses are gone, because a silent address would answer
  * without them.
  */
 async function forgetHandovers(held: readonly GuardedAddress[]): Promise<void> {

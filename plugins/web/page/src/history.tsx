@@ -32,7 +32,7 @@ const KINDS: Readonly<Record<Mark["kind"], readonly [sign: string, noun: string]
   failover: ["F", "failover"],
   update: ["U", "update"],
   drill: ["D", "drill"],
-  move: ["M", "planned move"],
+  move: ["M", "switchover"],
 };
 const SPAN_WORDS = {
   unserved: "not served",
@@ -58,7 +58,7 @@ function linkToMark({ kind, fromMs }: Mark, group = ""): string {
   return linkTo("mark", `${kind} ${fromMs} ${group}`);
 }
 
-/** The latest first, but planned moves after all others. */
+/** The latest first, but switchovers after all others. */
 function byImportance(marks: readonly Mark[]): readonly Mark[] {
   return marks
     .toReversed()

@@ -104,7 +104,7 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
   return (
     <>
       <p class="quiet">
-        These third votes decide which nodes may serve when the nodes do not hear each other.{" "}
+        These third votes decide which nodes may serve when the nodes do not reach each other.{" "}
         {members.filter(({ state }) => state === "active").length} of {members.length} nodes are active.
       </p>
       {isolation !== undefined && (
@@ -150,7 +150,9 @@ function Devices(): VNode {
   if (answer?.value?.devices === undefined) return <Missing answer={answer} meanwhile="Asking the devices" />;
   const { devices, records } = answer.value;
   if (devices.length === 0)
-    return <p>None is configured, so a silent node is not switched off before its groups are taken over.</p>;
+    return (
+      <p>None is configured, so an unreachable node is not switched off before its groups are taken over.</p>
+    );
   const events = records.toReversed().map(({ atWallMs, node, by, ok, how }) => ({
     time: new Date(atWallMs).toISOString(),
     level: ok ? "info" : "error",

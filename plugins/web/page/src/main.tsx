@@ -60,7 +60,7 @@ function summaryOf({ status, problem }: Cluster): State {
   const { node, alerts = [], isolation } = status;
   const groups = groupsOf(status);
   const unserved = groups.filter(({ isServed, isDisabled }) => !isServed && !isDisabled);
-  // Peers that this node does not hear may serve the groups.
+  // Peers that this node does not reach may serve the groups.
   if (isolation?.serves === false) return [`${node} must not serve; look at another node`, "bad"];
   if (unserved.length > 0) {
     const subject =

@@ -120,7 +120,7 @@ function NodeCard({
   const { name, state } = node;
   const { record } = status;
   const count = groups.filter(({ servers }) => servers.includes(name)).length;
-  // Without a cluster record, only the answering node can give its groups away and take them back.
+  // Without a cluster state, only the answering node can give its groups away and take them back.
   const isOwn = name === status.node;
   const hasMode = record?.modes[name] !== undefined;
   const lacksOwn =

@@ -96,7 +96,7 @@ export function stateOn(
 export function nodeState({ name, state, reason, silentMs }: Node, { record }: StatusDocument): State {
   if (state === "dead" && reason === "stopped") return ["stopped", "warn"];
   if (state === "dead") return ["not heard", "bad"];
-  if (state === "init") return ["not heard yet", "warn"];
+  if (state === "init") return ["no heartbeat yet", "warn"];
   if (state === "up") return ["starting", "warn"];
   if (silentMs !== undefined) return [`late: silent for ${Math.round(silentMs / 1000)} s`, "warn"];
   const mode = record?.modes[name];

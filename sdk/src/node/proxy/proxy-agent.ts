@@ -3,7 +3,7 @@
 // | its processes | its note     | `status`          | `start`                            | `warm`                               |
 // |---------------|--------------|-------------------|------------------------------------|--------------------------------------|
 // | none          | any          | `stopped`         | launches it                        | launches it, idle                    |
-// | work          | serving      | `running`         | changes nothing                    | for a planned move: makes it idle    |
+// | work          | serving      | `running`         | changes nothing                    | for a switchover: makes it idle    |
 // | work          | idle         | `stopped`, `idle` | loads changed files; now it serves | loads changed files                  |
 // | do not work   | serving      | `failed`          | launches it anew                   | changes nothing                      |
 // | do not work   | idle         | `stopped`, `idle` | launches it anew                   | launches it anew, idle               |
@@ -40,7 +40,7 @@ export interface ProxySetup {
   readonly notePath: string;
   /** A check loads files that have changed. Otherwise it only logs that they have. */
   readonly reloadsOnChange: boolean;
-  /** It also runs on nodes that do not serve its group. Absent: only for a planned move. */
+  /** It also runs on nodes that do not serve its group. Absent: only for a switchover. */
   readonly isKeptWarm?: boolean;
   /** It remembers which of its servers are down. Without the group's addresses it may be wrong about that, so a warm standby is reloaded before it serves. */
   readonly hasHealthChecks?: boolean;
@@ -66,7 +66,7 @@ const STOPPED: OperationResult = { ok: true, state: "stopped" };
 
 /**
  * The base of the agents `nginx` and `haproxy`. A subclass finds, tests, launches, reloads and ends the processes; each of these steps returns its
- * failure, or undefined. This class decides when, and adds planned moves, changed files and the unit. Events are logged as `NAME.EVENT`.
+ * failure, or undefined. This class decides when, and adds switchovers, changed files and the unit. Events are logged as `NAME.EVENT`.
  */
 export abstract class ProxyAgent<
   Setup extends ProxySetup,

@@ -9,7 +9,7 @@ import { untilChanged } from "../until-changed.js";
 
 const MAX_FILE_BYTES = 16_777_216;
 
-/** `idle`: for a planned move. `standby`: idle too, and without the group's addresses. */
+/** `idle`: for a switchover. `standby`: idle too, and without the group's addresses. */
 export type ProxyUse = "serving" | "idle" | "standby";
 
 export interface ProxyNote {

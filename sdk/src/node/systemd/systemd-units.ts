@@ -107,7 +107,7 @@ export class SystemdUnits {
       before.value.map(({ Id }) => Id),
       signal,
     );
-    // The cluster has its own limit for restarts, and planned moves are no failures. This clears systemd's count of starts.
+    // The cluster has its own limit for restarts, and switchovers are no failures. This clears systemd's count of starts.
     if (before.value.some(hasRun))
       await this.systemctl.run(["reset-failed", "--", ...before.value.map(({ Id }) => Id)], signal);
     const order = await this.systemctl.run(["start", "--", name], signal);

@@ -102,7 +102,7 @@ const CHANGES: readonly (readonly [string, Change, ...string[]])[] = [
     "rests",
   ],
   [
-    "sends too few status messages",
+    "sends too few heartbeats",
     { init: (init) => ({ ...init, timings: { ...init.timings, keepaliveMs: 2 * TIMINGS.keepaliveMs } }) },
     "keeps-the-pulse",
   ],

@@ -298,10 +298,10 @@ export const sealers: ContractTrial<SealerSubject> = {
   right: source(ExampleSealer),
   wrong: [
     wrong("names the wrong sender", NamesWrongNode, "opens-its-peers"),
-    wrong("omits the mark of sealed frames", OmitsMark, "marks-its-frames"),
+    wrong("omits the mark of encrypted packets", OmitsMark, "marks-its-frames"),
     wrong("sends the text unencrypted", RevealsText, "hides-its-text"),
     wrong("opens repeated frames", ForgetsOpenedFrames, "opens-once"),
-    wrong("refuses frames that arrive late", InOrderOnly, "takes-what-was-overtaken"),
+    wrong("refuses packets that arrive late", InOrderOnly, "takes-what-was-overtaken"),
     wrong("compares only a part of the signature", ComparesFirstByte, "covers-every-byte"),
     wrong("ignores bytes after the frame", IgnoresEnd, "covers-the-length"),
     wrong("throws an error on long frames", ThrowsOnLongFrame, "survives-garbage"),

@@ -47,7 +47,7 @@ export class Lan {
   receiver(from: Card, address: string): Card | undefined {
     if (from.has(address)) return from;
     const isNear = (card: Card): boolean => card.has(address) && this.reaches(from, card, "arp");
-    // In a planned move nobody answers ARP for a moment, and hosts go on by their caches.
+    // In a switchover nobody answers ARP for a moment, and hosts go on by their caches.
     return this.holders(address).find(isNear) ?? this.cards.find(isNear);
   }
 }
@@ -62,7 +62,7 @@ export class Card extends EventEmitter {
   /** The open connections of clients. */
   readonly connections = new Set<{ readonly address: string }>();
   held: readonly HeldAddress[] = [];
-  /** Addresses of planned moves, for which it answers no ARP. */
+  /** Addresses of switchovers, for which it answers no ARP. */
   readonly silent = new Set<string>();
   readonly mac: string;
   private hasCarrier = true;

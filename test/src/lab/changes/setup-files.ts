@@ -79,7 +79,7 @@ export function configurationFiles(setup: Setup, edit: Edit = {}): readonly View
   ];
 }
 
-/** Placement with sealed frames is what `init` and `join` make. Undefined: the cluster needs `configurationFiles`. */
+/** Placement with encrypted packets is what `init` and `join` make. Undefined: the cluster needs `configurationFiles`. */
 export function joinedCluster(
   setup: Setup,
   edit: Edit = {},

@@ -156,7 +156,7 @@ export class ChaosRounds {
         for (const text of untruths(settings, runs, asked))
           this.violations.add(`${text}; ${node} at ${timeOf(fromMs)}`);
       if (!status.stable || Number(activeCount(status)) !== lab.names.length)
-        return `unsettled: ${node} hears ${activeCount(status)}: ${status.why}`;
+        return `unsettled: ${node} reaches ${activeCount(status)}: ${status.why}`;
       const file = lab
         .node(node)
         .read(YAML_FILE)

@@ -18,7 +18,7 @@ const DEADTIME_SECONDS = 4;
 const NOTICED_MS = { fencing: 80_000, other: 25_000 } as const;
 /** The status may differ from what the client sees for this long. */
 const SETTLED_MS = 60_000;
-/** Status and client must agree for this long, which is more than the cluster needs to react to a silent node. */
+/** Status and client must agree for this long, which is more than the cluster needs to react to an unreachable node. */
 const AGREED_MS = 8000;
 const LOOK_EVERY_MS = 1000;
 

@@ -87,7 +87,7 @@ export const WAITS_FOR_PEER: Promised = { ends: ["master"], twoOwnersMs: 0 };
  */
 export const STOPPED_BY_ITSELF: Promised = { ends: ["cluster1"], twoOwnersMs: 500 };
 
-/** The active node, which its peer does not hear, hears that the peer has taken over and stops its groups: both answer until then. */
+/** The active node, which its peer does not reach, learns that the peer has taken over and stops its groups: both answer until then. */
 export const YIELDS_TO_PEER: Promised = { ends: ["cluster1"], twoOwnersMs: 2000 };
 
 /** Two owners meet again, and one of them stops its groups. */

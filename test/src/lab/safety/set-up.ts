@@ -1,4 +1,4 @@
-// The clusters that safety scenarios run on: Systole alone, with a ping node, a witness, fencing or sealed frames; heartbeat; keepalived.
+// The clusters that safety scenarios run on: Systole alone, with a ping node, a witness, fencing or encrypted packets; heartbeat; keepalived.
 import { fileURLToPath } from "node:url";
 import { WITNESS_URL, startWitness, exchangeKeys } from "../../lab-kit/cluster-commands.js";
 import type { NodeName, Variant } from "../../lab-kit/cluster-files.js";
@@ -113,7 +113,7 @@ export const SET_UPS: readonly SetUp[] = [
   {
     ...SYSTOLE,
     id: "sealed",
-    title: "Systole, sealed frames",
+    title: "Systole, encrypted packets",
     variant: { ping: false },
     files: systoleYaml(["security: { mode: enforce }"]),
     prepare: exchangeKeys,

@@ -71,7 +71,7 @@ export const CLONES: readonly Situation[] = [
     failures: ["c bravo 1"],
   },
   {
-    title: "a clone starts after another clone: each copy depends on the copy on its node",
+    title: "a clone starts after another clone: each copy depends on the replica on its node",
     groups: { c: ON_EACH_NODE, d: { clone: {} } },
     constraints: [{ kind: "start-after", after: "c", start: "d" }],
     runs: ["c:0 alpha", "c:1 bravo failed", "c:2 charlie", "d:0 alpha", "d:1 bravo", "d:2 charlie"],
@@ -95,26 +95,26 @@ export const PROMOTABLE: readonly Situation[] = [
     promotion: ["db alpha 5", "db bravo 10", "db charlie 5"],
   },
   {
-    title: "the promoted copy stays promoted if all scores are equal",
+    title: "the promoted instance stays promoted if all scores are equal",
     groups: DB,
     runs: ["db:0 alpha", "db:1 bravo promoted", "db:2 charlie"],
     promotion: ["db alpha 10", "db bravo 10", "db charlie 10"],
   },
   {
-    title: "another copy has a higher score: it is promoted instead",
+    title: "another replica has a higher score: it is promoted instead",
     groups: DB,
     runs: ["db:0 alpha", "db:1 bravo promoted", "db:2 charlie"],
     promotion: ["db alpha 10", "db bravo 5", "db charlie 5"],
   },
   {
-    title: "the node of the promoted copy is lost",
+    title: "the node of the promoted instance is lost",
     nodes: { alpha: "online", bravo: "lost", charlie: "online" },
     groups: DB,
     runs: ["db:0 alpha", "db:2 charlie"],
     promotion: ["db alpha 5", "db charlie 10"],
   },
   {
-    title: "the node of the promoted copy goes into standby",
+    title: "the node of the promoted instance goes into standby",
     freer: "Pacemaker promotes the other copy when the first one has stopped, Systole when it is demoted.",
     nodes: { alpha: "online", bravo: "standby", charlie: "online" },
     groups: DB,
@@ -157,7 +157,7 @@ export const PROMOTABLE: readonly Situation[] = [
     runs: ["db:0 alpha", "db:1 bravo", "db:2 charlie", "ip alpha"],
   },
   {
-    title: "the promoted copy failed once: it is restarted",
+    title: "the promoted instance failed once: it is restarted",
     groups: DB,
     runs: ["db:0 alpha", "db:1 bravo promoted failed", "db:2 charlie"],
     failures: ["db bravo 1"],

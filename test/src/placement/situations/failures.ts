@@ -165,13 +165,13 @@ const TWO_SILENT = { alpha: "online", bravo: "unclean", charlie: "unclean" } as 
 
 export const FENCING: readonly Situation[] = [
   {
-    title: "a silent node is fenced, and its groups start elsewhere",
+    title: "an unreachable node is fenced, and its groups start elsewhere",
     nodes: ONE_SILENT,
     groups: { a: {}, b: {} },
     runs: ["a bravo", "b alpha"],
   },
   {
-    title: "a silent node without groups is fenced too",
+    title: "an unreachable node without groups is fenced too",
     nodes: ONE_SILENT,
     groups: { a: {} },
     runs: ["a alpha"],
@@ -184,7 +184,7 @@ export const FENCING: readonly Situation[] = [
     runs: ["a bravo", "b charlie", "c delta"],
   },
   {
-    title: "groups that were together on a silent node stay together",
+    title: "groups that were together on an unreachable node stay together",
     nodes: ONE_SILENT,
     groups: { a: {}, b: {} },
     constraints: [
@@ -194,20 +194,20 @@ export const FENCING: readonly Situation[] = [
     runs: ["a bravo", "b bravo"],
   },
   {
-    title: "the promoted copy was on a silent node",
+    title: "the promoted instance was on an unreachable node",
     nodes: ONE_SILENT,
     groups: { db: { promotable: { promoted: 1 } } },
     runs: ["db:0 alpha", "db:1 bravo promoted", "db:2 charlie"],
     promotion: ["db alpha 5", "db bravo 10", "db charlie 7"],
   },
   {
-    title: "a copy of a clone was on a silent node",
+    title: "a copy of a clone was on an unreachable node",
     nodes: ONE_SILENT,
     groups: { c: { clone: { max: 2 } } },
     runs: ["c:0 alpha", "c:1 bravo"],
   },
   {
-    title: "a group in maintenance was on a silent node",
+    title: "a group in maintenance was on an unreachable node",
     nodes: ONE_SILENT,
     groups: { a: {} },
     runs: ["a bravo"],

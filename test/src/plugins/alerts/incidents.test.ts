@@ -23,7 +23,7 @@ let nowMs: number;
 let messages: JournalEntry[];
 let daemons: Map<string, Incidents>;
 let disks: Map<string, Ledger>;
-/** Why a node is not heard. One that is `apart` or `unplugged` still runs. */
+/** Why a node is unreachable. One that is `apart` or `unplugged` still runs. */
 let away: Map<string, "off" | "stopped" | "apart" | "unplugged">;
 let problems: Map<string, readonly Alert[]>;
 let hasOpenJob: boolean;
@@ -141,7 +141,7 @@ describe("a lost node", () => {
       await pass(10 * MINUTE, 5);
       place("alpha");
       await pass(2 * MINUTE);
-      expect(titles()).toEqual(["bravo: alpha is not heard", "bravo: Resolved: alpha is not heard"]);
+      expect(titles()).toEqual(["bravo: alpha is unreachable", "bravo: Resolved: alpha is unreachable"]);
     },
   );
 
@@ -161,7 +161,7 @@ describe("a lost node", () => {
     shown = { health: undefined };
     place("alpha", "unplugged");
     await pass(2 * MINUTE);
-    expect(titles()).toEqual(["bravo: alpha is not heard"]);
+    expect(titles()).toEqual(["bravo: alpha is unreachable"]);
   });
 
   it("that was deleted, and is started again, reports nothing", async () => {
@@ -200,7 +200,7 @@ describe("a lost node", () => {
     await pass(2 * MINUTE);
     place("alpha");
     await pass(2 * MINUTE);
-    expect(titles()).toEqual(["bravo: alpha is not heard", "bravo: Resolved: alpha is not heard"]);
+    expect(titles()).toEqual(["bravo: alpha is unreachable", "bravo: Resolved: alpha is unreachable"]);
   });
 
   it("that gets its link back is silent until it hears its peers, even if it may serve alone", async () => {
@@ -211,7 +211,7 @@ describe("a lost node", () => {
     await pass(35);
     place("alpha");
     await pass(MINUTE, 2);
-    expect(titles()).toEqual(["bravo: alpha is not heard", "bravo: Resolved: alpha is not heard"]);
+    expect(titles()).toEqual(["bravo: alpha is unreachable", "bravo: Resolved: alpha is unreachable"]);
   });
 
   it("is reported by the next node if the reporter is lost before it has spoken", async () => {
@@ -219,7 +219,7 @@ describe("a lost node", () => {
     await pass(2);
     place("alpha", "off");
     await pass(MINUTE);
-    expect(titles()).toEqual(["bravo: charlie is not heard (and 1 more)"]);
+    expect(titles()).toEqual(["bravo: charlie is unreachable (and 1 more)"]);
   });
 
   it("is not reported again by new daemons", async () => {
@@ -229,7 +229,7 @@ describe("a lost node", () => {
     await pass(MINUTE);
     place("charlie");
     await pass(MINUTE);
-    expect(titles()).toEqual(["alpha: charlie is not heard", "alpha: Resolved: charlie is not heard"]);
+    expect(titles()).toEqual(["alpha: charlie is unreachable", "alpha: Resolved: charlie is unreachable"]);
   });
 
   it("is told by the nodes themselves if all were lost", async () => {
@@ -246,7 +246,7 @@ describe("a lost node", () => {
     place("alpha");
     happens("alpha", "group.yielded", { group: "web", to: "bravo" });
     await pass(2 * MINUTE);
-    expect(titles()).toEqual(["bravo: alpha is not heard", "bravo: Resolved: alpha is not heard"]);
+    expect(titles()).toEqual(["bravo: alpha is unreachable", "bravo: Resolved: alpha is unreachable"]);
   });
 
   it("that has served beside its peers is named as such", async () => {
@@ -368,10 +368,10 @@ describe("a lasting problem", () => {
       await pass(3 * MINUTE, 2);
     }
     expect(titles()).toEqual([
-      "alpha: bravo is not heard (and 1 more)",
+      "alpha: bravo is unreachable (and 1 more)",
       "alpha: Update: /etc/site.pem has expired (on alpha)",
-      "alpha: bravo is not heard",
-      "alpha: Resolved: bravo is not heard",
+      "alpha: bravo is unreachable",
+      "alpha: Resolved: bravo is unreachable",
     ]);
   });
 
@@ -389,7 +389,7 @@ describe("a lasting problem", () => {
     await pass(30);
     expect(messages.at(-1)).toMatchObject({
       node: "bravo",
-      fields: { text: expect.stringContaining("charlie is not heard") },
+      fields: { text: expect.stringContaining("charlie is unreachable") },
     });
   });
 });
@@ -415,7 +415,7 @@ describe("a fault that comes back", () => {
     }
     place("charlie", "off");
     await pass(10);
-    expect(titles().at(-1)).toBe("alpha: charlie is not heard");
+    expect(titles().at(-1)).toBe("alpha: charlie is unreachable");
   });
 });
 

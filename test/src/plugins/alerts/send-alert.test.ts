@@ -37,7 +37,7 @@ const INCIDENT = event("incident.updated", {
   severity: "warning",
   severities: ["critical", "warning"],
   began: "2026-03-02T14:03:15.000Z",
-  title: "bravo is not heard",
+  title: "bravo is unreachable",
   text: `Every group is served.\n\n- <!channel> ${"ü".repeat(3000)}`,
   merged: [],
 });
@@ -212,12 +212,12 @@ describe("a webhook", () => {
     [
       "slack",
       {
-        text: expect.stringMatching(/^\[shop\] bravo is not heard\n[^]*&lt;!channel&gt;/),
+        text: expect.stringMatching(/^\[shop\] bravo is unreachable\n[^]*&lt;!channel&gt;/),
         mrkdwn: false,
         parse: "none",
       },
     ],
-    ["mattermost", { text: expect.stringMatching(/^```\n\[shop\] bravo is not heard\nEvery[^]*\n```$/) }],
+    ["mattermost", { text: expect.stringMatching(/^```\n\[shop\] bravo is unreachable\nEvery[^]*\n```$/) }],
     [
       "teams",
       {
@@ -227,7 +227,7 @@ describe("a webhook", () => {
             contentType: "application/vnd.microsoft.card.adaptive",
             content: {
               type: "AdaptiveCard",
-              body: ["[shop] bravo is not heard", "Every group is served.", expect.any(String)].map(
+              body: ["[shop] bravo is unreachable", "Every group is served.", expect.any(String)].map(
                 (text) => ({ type: "RichTextBlock", inlines: [{ type: "TextRun", text }] }),
               ),
             },
@@ -261,7 +261,7 @@ describe("a webhook", () => {
 
   it("of ntfy gets a text that it does not turn into an attachment", async () => {
     const { body, headers } = await post({ format: "ntfy" });
-    expect([headers.get("title"), headers.get("priority")]).toEqual(["[shop] bravo is not heard", "high"]);
+    expect([headers.get("title"), headers.get("priority")]).toEqual(["[shop] bravo is unreachable", "high"]);
     expect(body).toMatch(/^Every group[^]*ü$/);
     expect(Buffer.byteLength(body)).toBeLessThan(4096);
   });
@@ -304,7 +304,7 @@ describe("a webhook", () => {
     expect(answer).toEqual({ ok: true, answer: "answered 204" });
     expect(received).toEqual([
       "application/json",
-      { ...LOST, text: "alpha declares bravo dead: it was not heard for deadtime" },
+      { ...LOST, text: "alpha declares bravo offline: it sent no heartbeat for deadtime" },
     ]);
   });
 

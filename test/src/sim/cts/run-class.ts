@@ -99,7 +99,7 @@ export class SimCts {
       const heard = view.nodes.filter(({ state }) => state === "active").map((node) => node.name);
       return running.every((other) => heard.includes(other))
         ? []
-        : [`${name} hears ${heard.join(" ")} alone`];
+        : [`${name} reaches ${heard.join(" ")} alone`];
     });
     const places = this.groups.flatMap((group) => {
       const owners = this.ownersOf(group).join(" and ") || "nobody";

@@ -17,8 +17,8 @@ it.each([
   [1_144_342_667, "the holder of the lease stops, and the record cannot be written"],
   [789_139_324, "the holder of the lease stops, and a group is in maintenance"],
   [615_244_649, "a group needs one that runs with an obstacle"],
-  [500_044, "a node does not hear the node of a group that it needs"],
-  [500_312, "a new voter was never heard"],
+  [500_044, "a node does not reach the node of a group that it needs"],
+  [500_312, "a new voter was never reachable"],
   [500_604, "a group in maintenance is not started"],
   [500_679, "a group runs on without one in maintenance"],
 ])("seed %i: %s", (seed) => expect(forecastLife(seed).complaints).toEqual([]));

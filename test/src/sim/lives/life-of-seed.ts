@@ -38,7 +38,7 @@ const MIXED_EVERY = 8;
 const SPECIAL_EVERY = 4;
 /** One of so many lives without a heartbeat has long reports. With more than five nodes that would take too long. */
 const LONG_REPORTS_EVERY = 7;
-/** In one of so many lives under the home rule, operators change the cluster record. */
+/** In one of so many lives under the home rule, operators change the cluster state. */
 const RECORD_EVERY = 5;
 const WARM_EVERY = 7;
 // Each of these kinds has a random source of its own, so that a change of one kind does not change the lives of the others.
@@ -389,7 +389,7 @@ export function withFalseAlarms(
   return schedule.flatMap((one) => (random.chance(0.4) ? [...alarm().map(soon), one] : [one]));
 }
 
-/** Adds changes of the cluster record to the faults of a cluster without placement rules. */
+/** Adds changes of the cluster state to the faults of a cluster without placement rules. */
 export function withRecordChanges(
   schedule: readonly Misfortune[],
   random: Random,

@@ -46,7 +46,7 @@ const SHAPES = {
   restart: "NODE NAME: an operator restarts a group or a resource",
   move: "NODE GROUP [NODE]: an operator on the first node moves the group, to the second if one is given",
   record:
-    "NODE clear [GROUP] | mode NODE online|standby|maintenance | maintenance on|off [GROUP] | move|ban GROUP NODE [for 10s]: an operator on the first node changes the cluster record",
+    "NODE clear [GROUP] | mode NODE online|standby|maintenance | maintenance on|off [GROUP] | move|ban GROUP NODE [for 10s]: an operator on the first node changes the cluster state",
   fitness: "NODE RESOURCE 50: the agent reports this promotion score on the node",
   squat: "RESOURCE: a host outside the cluster uses this address",
   go: "RESOURCE: the host outside the cluster no longer uses this address",
@@ -209,7 +209,7 @@ function parseObserved(node, words) {
   };
 }
 const MODES = ["online", "standby", "maintenance"];
-/** Undefined: the words do not describe a change of the cluster record. */
+/** Undefined: the words do not describe a change of the cluster state. */
 function parseChange(words) {
   const [kind, one = "", other = "", , span] = words;
   switch (kind) {

@@ -141,7 +141,7 @@ export const MUTATIONS: readonly Mutation[] = [
     knownSeed: 213,
   },
   {
-    what: "never declares a silent node dead",
+    what: "never declares an unreachable node dead",
     function: "deathAtMs",
     check: "late",
     by: () => Number.POSITIVE_INFINITY,

@@ -1,4 +1,4 @@
-// A new configuration in the cluster record: each node runs with it once its daemon has read it.
+// A new configuration in the cluster state: each node runs with it once its daemon has read it.
 import { beforeEach, describe, expect, it } from "vitest";
 import type { SimulatedCluster } from "../simulated-cluster.js";
 import { configured, placed, whereabouts } from "./placed-cluster.js";

@@ -60,9 +60,11 @@ it("confirms maintenance only when every living node has it", () => {
 it("claims nothing of a dead node", () => {
   cluster.kill("charlie", true);
   cluster.run(5000);
-  expect(changed({ kind: "mode", node: "charlie", mode: "online" })?.reason).toMatch(/^charlie is not heard/);
+  expect(changed({ kind: "mode", node: "charlie", mode: "online" })?.reason).toMatch(
+    /^charlie is unreachable/,
+  );
   expect(changed({ kind: "attribute", node: "bravo", name: "disk", value: "ssd" })?.reason).toBe(
-    "it is recorded on every node except charlie (not heard)",
+    "it is recorded on every node except charlie (unreachable)",
   );
 });
 

@@ -79,7 +79,7 @@ describe("an attribute that lasts for ever", () => {
     for (const node of THREE) expect(db.cluster.view(node).attributes?.cluster).toEqual({ primary: "alpha" });
   });
 
-  it("is not confirmed while a silent node may still act without it", () => {
+  it("is not confirmed while an unreachable node may still act without it", () => {
     const db = new Database({ fencing: true }).boot();
     const { cluster } = db;
     cluster.switches.set("charlie", "fails");

@@ -1,4 +1,4 @@
-// What `systole move` leaves in the cluster record.
+// What `systole move` leaves in the cluster state.
 import { describe, expect, it } from "vitest";
 import type { PlacementGroup } from "@systole/core/ports";
 import type { SimulatedCluster } from "../simulated-cluster.js";

@@ -111,7 +111,7 @@ describe("notifications", () => {
   });
 
   it.each([
-    ["is to be promoted again if no other copy is", THREE, { promote: "alpha" }],
+    ["is to be promoted again if no other replica is", THREE, { promote: "alpha" }],
     ["is only restarted beside another primary", ["alpha"], {}],
   ])("say that a primary found crashed at the start %s", (_, starting, promotion) => {
     const db = new Database();

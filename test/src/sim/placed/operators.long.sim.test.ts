@@ -68,10 +68,10 @@ describe("requests of operators in a cluster with placement rules", () => {
     });
   });
 
-  it("move: refused when the node is dead, and not carried out later", () => {
+  it("move: refused when the node is offline, and not carried out later", () => {
     cluster.kill("delta", true);
     cluster.run(5000);
-    const reason = "web cannot run on delta: delta is not there";
+    const reason = "web cannot run on delta: delta is offline";
     expect(asked("alpha", { kind: "move", group: "web", to: "delta" })).toEqual({ ok: false, reason });
     cluster.start("delta");
     cluster.run(5000);

@@ -77,7 +77,7 @@ it("a disabled group can be enabled after it has left the configuration", () => 
   );
 });
 
-it("a ban on promotion demotes the copy and leaves it running, also when no other copy is left", () => {
+it("a ban on promotion demotes the copy and leaves it running, also when no other replica is left", () => {
   const cluster = running([db]);
   expect(changed(cluster, banPromotion("db", "alpha"))).toEqual({
     reason: "db is promoted on bravo",

@@ -169,7 +169,7 @@ class SaidAgain {
 
 export const ask = (info: string, set = "foreign") => ({ t: "ask_resources", rsc_hold: set, info });
 
-/** The peer alpha is dead, and all groups run here. */
+/** The peer alpha is offline, and all groups run here. */
 export function alone(options: ConstructorParameters<typeof HeartbeatPeer>[0] = {}): HeartbeatPeer {
   const peer = new HeartbeatPeer(options);
   peer.input({ kind: "self.active" });

@@ -1,11 +1,11 @@
-// For tests: nodes with a cluster record on a virtual clock, connected by a network that loses, delays and cuts messages. As in the policy, each node
+// For tests: nodes with a cluster state on a virtual clock, connected by a network that loses, delays and cuts messages. As in the policy, each node
 // computes the coordinator from the nodes that it hears.
 import type { EngineEvent, Message, PolicyOutput, RecordChange } from "../../../ports/index.js";
 import { SeededRandom } from "../../membership/random.js";
 import { RecordKeeper, type RecordKeeperInit } from "../record-keeper.js";
 
 const REPORT_MS = 100;
-/** A node that was silent for this time counts as dead. */
+/** A node that was silent for this time counts as offline. */
 const SILENT_MS = 350;
 
 type Outcome = NonNullable<ReturnType<RecordKeeper["outcome"]>>;

@@ -1,4 +1,4 @@
-// Nodes with the real keeper of a replicated resource, around models of their servers, disks, network and cluster record.
+// Nodes with the real keeper of a replicated resource, around models of their servers, disks, network and cluster state.
 import type { ClusterView } from "../../../engine/index.js";
 import { newEvent } from "../../../events/index.js";
 import type {
@@ -22,7 +22,7 @@ const SETTINGS_KEY = "systole/settings/db";
 export interface Daemon {
   readonly replicas: Replicas;
   readonly agent: ResourceAgent;
-  /** By node, as far as they have arrived. A peer without an entry counts as dead. */
+  /** By node, as far as they have arrived. A peer without an entry counts as offline. */
   readonly attributes: Record<string, AttributeValues>;
   recorded: VersionedValue;
   /** Ends the operation that placement has ordered last. */
@@ -34,7 +34,7 @@ export interface ModelNode {
   readonly server: ModelServer;
   readonly disk: Map<string, Uint8Array>;
   daemon: Daemon | undefined;
-  /** Its copy of the cluster record, which lasts when its daemon ends. */
+  /** Its copy of the cluster state, which lasts when its daemon ends. */
   recorded: VersionedValue;
   isDiskFull: boolean;
   isMaintained: boolean;
@@ -133,7 +133,7 @@ export class ModelCluster {
     }
   }
 
-  /** Repeats what may have been lost, and declares dead what is not heard. */
+  /** Repeats what may have been lost, and declares dead what is unreachable. */
   private repeat(): void {
     for (const from of this.nodes) {
       for (const to of this.nodes) if (to !== from) this.tell(from, to);

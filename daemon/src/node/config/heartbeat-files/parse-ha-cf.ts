@@ -91,7 +91,7 @@ function checkPresence(draft: HaCfDraft, hasOtherMedia: boolean, problems: Probl
   const media = draft.media.length + draft.serialPorts.length + draft.brokers.length;
   if (media === 0 && !hasOtherMedia) {
     const message =
-      "the cluster has no medium, so its nodes cannot hear each other; write e.g. `ucast eth0 ADDRESS-OF-THE-PEER` or `bcast eth0`";
+      "the cluster has no medium, so its nodes cannot reach each other; write e.g. `ucast eth0 ADDRESS-OF-THE-PEER` or `bcast eth0`";
     problems.error(WHOLE_FILE, "medium.none", message);
   }
 }

@@ -314,14 +314,14 @@ const Nodes = v.pipe(
 const Time = duration({ leastMs: 1 });
 
 const Timings = mapping({
-  keepalive: optional(Time, "Interval of the status messages, e.g. `500ms`."),
+  keepalive: optional(Time, "Interval of the heartbeats, e.g. `500ms`."),
   warntime: optional(
     Time,
     "Silence after which the log reports a node as late, e.g. `2s`. If only deadtime is set, half of that.",
   ),
   deadtime: optional(
     Time,
-    "Silence after which a node counts as dead and other nodes take over its groups, e.g. `5s`. More than twice keepalive.",
+    "Silence after which a node counts as offline and other nodes take over its groups, e.g. `5s`. More than twice keepalive.",
   ),
   initdead: optional(
     Time,
@@ -458,7 +458,7 @@ export const Heartbeat = mapping({
   ),
   "log-bad-packets": optional(
     Flag,
-    "Whether refused frames are logged; they are always counted. Default `true`. In ha.cf: log_badpack.",
+    "Whether refused packets are logged; they are always counted. Default `true`. In ha.cf: log_badpack.",
   ),
   ipfail: optional(
     Flag,

@@ -167,7 +167,7 @@ const Group = mapping({
   ),
   warm: optional(
     Flag,
-    "`true`: the services that may run on two nodes always run on the next node too, so that a takeover starts nothing. `false`: they do so only in a planned move. Without it, nginx and HAProxy start there when the serving node falls silent, unless the group has a script or unit with `handover`.",
+    "`true`: the services that may run on two nodes always run on the next node too, so that a takeover starts nothing. `false`: they do so only in a switchover. Without it, nginx and HAProxy start there when the serving node falls silent, unless the group has a script or unit with `handover`.",
   ),
   everywhere: optional(
     Flag,
@@ -213,7 +213,7 @@ const Constraint = v.pipe(
     ),
     copies: optional(
       Count,
-      "Copies of `after` that must run, on any nodes, e.g. `2`. Without it, each copy of a clone needs the copy on its own node.",
+      "Copies of `after` that must run, on any nodes, e.g. `2`. Without it, each copy of a clone needs the replica on its own node.",
     ),
     "one-of": optional(
       text("write a word"),

@@ -64,7 +64,7 @@ export function checkNoQuorum({ settings, place }: SystoleSettings, problems: Pr
   }
 }
 
-/** Refuses `release` and `freeze` without quorum and ping nodes: a node that hears no peer could then never take over a group. */
+/** Refuses `release` and `freeze` without quorum and ping nodes: a node that reaches no peer could then never take over a group. */
 export function checkIsolation(
   { settings, place }: SystoleSettings,
   pingNodes: number,
@@ -75,6 +75,6 @@ export function checkIsolation(
   if (written === undefined || quorum.length > 0 || pingNodes > 0) return;
   const { policy, path, sentence } = written;
   if (policy !== "release" && policy !== "freeze") return;
-  const message = `${sentence}, so a node that hears no peer would never serve; set a \`quorum\`, add a ping node to the media, or write isolation: hold`;
+  const message = `${sentence}, so a node that reaches no peer would never serve; set a \`quorum\`, add a ping node to the media, or write isolation: hold`;
   problems.error(place(...path), "yaml.no-quorum", message);
 }

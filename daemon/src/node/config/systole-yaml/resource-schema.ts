@@ -127,7 +127,7 @@ export const Resource = mapping({
   ),
   handover: optional(
     Flag,
-    "`true`: the resource may run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database. Default: `true` for addresses and for the agents `nginx` and `haproxy`. See docs/planned-changes.md.",
+    "`true`: the resource may run on two nodes for a moment, so that a switchover cuts no connection. Never set it for a disk or a database. Default: `true` for addresses and for the agents `nginx` and `haproxy`. See docs/planned-changes.md.",
   ),
   ...rules,
   monitor: optional(

@@ -44,7 +44,7 @@ const Addresses = mapping({
   ),
   probe: optional(
     oneOf(["on", "off"], "write `on` or `off`"),
-    "Whether a node probes an address (ARP, neighbour discovery, ping) before it takes that address from a silent node. Default `on`. `off` also ends early takeovers.",
+    "Whether a node probes an address (ARP, neighbour discovery, ping) before it takes that address from an unreachable node. Default `on`. `off` also ends early takeovers.",
   ),
   "early-takeover": optional(
     oneOf(["on", "off"], "write `on` or `off`"),
@@ -56,7 +56,7 @@ const Addresses = mapping({
   ),
   drain: optional(
     duration({ leastMs: 1000, zero: "ending them with the move", most: LONGEST_DRAIN }),
-    "How long open TCP connections may go on through the former node after a planned move, e.g. `30s` (default). `0s`: they end with the move.",
+    "How long open TCP connections may go on through the former node after a switchover, e.g. `30s` (default). `0s`: they end with the move.",
   ),
   cloud: optional(
     v.pipe(
@@ -70,7 +70,7 @@ const Addresses = mapping({
 const Security = mapping({
   mode: optional(
     oneOf(["off", "receive-only", "permissive", "enforce"]),
-    "Whether frames are sealed with the keys of the nodes (`systole keys`). `off` (default): frames are signed with the shared key. `receive-only`: sends signed frames, accepts both. `permissive`: sends sealed frames, accepts both. `enforce`: sends and accepts only sealed frames.",
+    "Whether frames are sealed with the keys of the nodes (`systole keys`). `off` (default): frames are signed with the shared key. `receive-only`: sends signed packets, accepts both. `permissive`: sends encrypted packets, accepts both. `enforce`: sends and accepts only encrypted packets.",
   ),
   keys: optional(
     v.pipe(
@@ -126,7 +126,7 @@ const OwnKeys = mapping({
   ),
   authentication: optional(
     Authentication,
-    "Key with which all nodes sign their messages: `{ method: sha1, key: { file: cluster.key } }`. Sealed frames protect better, see `security`. With sealing in mode enforce, this key is not needed.",
+    "Key with which all nodes sign their messages: `{ method: sha1, key: { file: cluster.key } }`. Encrypted packets protect better, see `security`. With sealing in mode enforce, this key is not needed.",
   ),
   plugins: optional(
     list(PluginEntry, SYSTOLE_YAML_LIMITS.plugins, "plugins can be named"),
@@ -158,7 +158,10 @@ const OwnKeys = mapping({
   ),
   fencing: optional(Fencing, "When and how nodes are fenced. See docs/fencing.md."),
   addresses: optional(Addresses, "How addresses are kept from being on two nodes. See docs/addresses.md."),
-  security: optional(Security, "Sealed frames, and the permission to read the status. See docs/security.md."),
+  security: optional(
+    Security,
+    "Encrypted packets, and the permission to read the status. See docs/security.md.",
+  ),
   quorum: optional(
     names(SYSTOLE_YAML_LIMITS.quorums),
     "Quorums that decide which part of a divided cluster may serve, e.g. `[majority]`. All of them must agree. Without any, the ping nodes decide. See docs/partitions.md.",
@@ -169,7 +172,7 @@ const OwnKeys = mapping({
   ),
   isolation: optional(
     oneOf(["hold", "release", "fence", "freeze"]),
-    "What a node does when it hears no peer and has no quorum. `hold`: it keeps its groups and takes over the others, as heartbeat does. `release`: it stops its groups. `fence`: it keeps its groups, and fences its peers before it takes over theirs. `freeze`: it keeps its groups and takes over none. Without it, `release` if there is a quorum or a ping node, otherwise `hold`.",
+    "What a node does when it reaches no peer and has no quorum. `hold`: it keeps its groups and takes over the others, as heartbeat does. `release`: it stops its groups. `fence`: it keeps its groups, and fences its peers before it takes over theirs. `freeze`: it keeps its groups and takes over none. Without it, `release` if there is a quorum or a ping node, otherwise `hold`.",
   ),
   store: optional(
     text(NAME),

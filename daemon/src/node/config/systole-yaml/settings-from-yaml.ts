@@ -89,7 +89,7 @@ function reportNoMedium(place: Place, problems: Problems): void {
   // A medium without addresses has been reported already, and explains why there is none.
   if (problems.found.some(({ code }) => code === "medium.incomplete")) return;
   const message =
-    "the cluster has no medium, so its nodes cannot hear each other; write e.g. `media: [{ unicast: { interface: eth0 } }]`";
+    "the cluster has no medium, so its nodes cannot reach each other; write e.g. `media: [{ unicast: { interface: eth0 } }]`";
   problems.error(place("media"), "medium.none", message);
 }
 

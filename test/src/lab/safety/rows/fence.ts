@@ -9,7 +9,7 @@ const HEALED_MS = 2000;
 function withSwitch(mode: "fails" | "hangs" | "lies", title: string): Scenario {
   const row: Row = {
     id: `fence-${mode}`,
-    title: `the nodes do not hear each other, the fence device ${title}`,
+    title: `the nodes do not reach each other, the fence device ${title}`,
     perform: async ({ lab }) => {
       for (const node of lab.names)
         await lab.inject({ kind: "switch", node, behaviour: mode === "lies" ? "caught" : mode });

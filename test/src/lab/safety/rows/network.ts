@@ -69,7 +69,7 @@ function partition(
 /** With broadcasts: unicast needs answers to ARP requests, so a cut in one direction would soon be one in both. */
 const HALF = { variant: { medium: "bcast" } } as const;
 
-/** The active node hears that its peer has taken over, and stops its groups. */
+/** The active node learns that its peer has taken over, and stops its groups. */
 function whenUnheard(setUp: SetUpId): Promised {
   return setUp === "fenced" ? TAKEN_OVER : YIELDS_TO_PEER;
 }
@@ -77,7 +77,7 @@ function whenUnheard(setUp: SetUpId): Promised {
 /** Less than the witness's lease, for which the active node would stop if the idle one won it. */
 const UNINTERRUPTED: Promised = { ...NOTHING_MOVES, gapMs: 1500 };
 
-/** Without a ping node the idle node cannot know that it is the one that does not hear. */
+/** Without a ping node the idle node cannot know that it is the one that does not reach. */
 function whenIdleIsDeaf(setUp: SetUpId): Promised {
   if (setUp === "ping" || setUp === "witness" || setUp === "fenced") return UNINTERRUPTED;
   return { ...YIELDS_TO_PEER, unserved: true };
@@ -126,7 +126,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
   ),
   partition(
     "unheard",
-    "half a cable: the active node is not heard",
+    "half a cable: the active node is unreachable",
     [{ kind: "mute", node: "master" }],
     whenUnheard,
     {
@@ -137,14 +137,14 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
   ),
   partition(
     "deaf",
-    "half a cable: the active node does not hear",
+    "half a cable: the active node does not reach",
     [{ kind: "deafen", node: "master" }],
     whenDeaf,
     { ...HALF, afterwards: afterHealWithoutFence },
   ),
   partition(
     "deaf-idle",
-    "half a cable: the idle node does not hear",
+    "half a cable: the idle node does not reach",
     [{ kind: "deafen", node: "cluster1" }],
     whenIdleIsDeaf,
     { ...HALF, afterwards: () => SERVES_AT_HOME },
@@ -157,7 +157,7 @@ export const NETWORK_SCENARIOS: readonly Scenario[] = [
   ),
   partition(
     "between-nodes",
-    "the nodes do not hear each other, users reach both",
+    "the nodes do not reach each other, users reach both",
     cutsBetween(NODE_NAMES),
     whenBothReachPing,
     { afterwards: (setUp) => (setUp === "plain" || setUp === "ping" ? ONE_STOPS : SERVES_AT_HOME) },
