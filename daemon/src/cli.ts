@@ -59,7 +59,7 @@ function nodeCommands(
     .action((options: RunOptions) => startDaemon(options, terminal));
   program
     .command("reap")
-    .description("remove the cluster addresses that a dead daemon has left on this machine")
+    .description("remove the virtual IPs that a dead daemon has left on this machine")
     .addOption(runDir())
     .action(async (options: ReapOptions) =>
       (await import("./node/host/leftover-addresses.js")).reap(machine, options, terminal),
@@ -91,7 +91,7 @@ export function makeProgram(
     }
   }
   const program = new WithExitCode("systole")
-    .description("Keeps addresses and services running on one of several machines.")
+    .description("Keeps virtual IPs and services running on one of several machines.")
     .version(machine.installation.version(), "--version", "print the version")
     .helpOption("-h, --help", "show help")
     .helpCommand(false)
@@ -140,9 +140,7 @@ async function addConfiguredCommands(
     (file) => file.close(),
     (error: unknown) => {
       if (errnoOf(error) === "EACCES")
-        program.showHelpAfterError(
-          `(the commands of plugins need the permission to read ${haDirectory}/systole.yaml)`,
-        );
+        program.showHelpAfterError(`(plugin commands need permission to read ${haDirectory}/systole.yaml)`);
     },
   );
   const failed = (reason: string): void =>

@@ -7,7 +7,7 @@ const EVERYDAY: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "Set up": {
     init: "make this machine the first node of a cluster",
     "join ADDRESS TOKEN": "add this machine; `systole invite` prints the line",
-    add: "add an address or a service to the cluster",
+    add: "add a virtual IP or a service to the cluster",
     leave: "take this machine out of the cluster",
   },
   Look: {
@@ -19,8 +19,8 @@ const EVERYDAY: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Change: {
     apply: "apply the edited systole.yaml on every node",
     "move GROUP [NODE]": "move a group to another node",
-    "maintenance on|off": "make the cluster start and stop nothing, or end that",
-    "update -- COMMAND": "run a command on one node after the other",
+    "maintenance on|off": "stop managing the groups, or resume",
+    "update -- COMMAND": "run a command on one node at a time",
   },
 };
 const LINE_COLUMNS = 20;
@@ -68,7 +68,7 @@ export const FOREIGN_WORDS: Readonly<Record<string, string>> = {
   "resume manage unfreeze": "`systole maintenance off [GROUP]` ends a maintenance",
   "online unstandby": "`systole node online [NODE]` ends a node's standby",
   "reinit reinitialize":
-    "`systole recopy GROUP NODE` copies a replicated database anew; for others, see docs/databases.md",
+    "`systole recopy GROUP NODE` rebuilds the replica of a database; for others, see docs/databases.md",
   "refresh reprobe failcount": "`systole cleanup [GROUP]` forgets failures",
   start: "`systemctl start systole` starts the daemon, and `systole enable GROUP` a disabled group",
   "edit-config configure constraint property cibadmin":

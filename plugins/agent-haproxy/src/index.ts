@@ -4,7 +4,7 @@ import { HaproxyAgent } from "./haproxy-agent.js";
 import { PARAMETERS } from "./proxy.js";
 
 const description = {
-  title: "HAProxy with tests of its configuration, reloads and planned moves that cut no connection",
+  title: "HAProxy with tests of its configuration, reloads and switchovers that drop no connections",
   text: "Written as haproxy, haproxy::FILE or haproxy::FILE::NAME=VALUE::…; in systole.yaml by name.",
   parameters: PARAMETERS,
   actions: ["start", "stop", "status", "warm", "drain"].map((name) => ({ name })),

@@ -356,12 +356,12 @@ export class AddressAgent implements ResourceAgent {
     if (!placement.ok || !placement.link.up) return [];
     if (placement.link.loopback || isOnLoopback)
       return [
-        `a planned move cuts open connections, because ${isOnLoopback ? ALSO_ON_LOOPBACK : ON_LOOPBACK}`,
+        `a switchover drops open connections, because ${isOnLoopback ? ALSO_ON_LOOPBACK : ON_LOOPBACK}`,
       ];
     const obstacle = await this.#network.handover?.obstacle(placement.spec);
     return obstacle === undefined
       ? []
-      : [`a planned move cuts open connections, because this node ${obstacle}`];
+      : [`a switchover drops open connections, because this node ${obstacle}`];
   }
 
   #isOfMachine(held: HeldAddress, { addresses }: HostView): boolean {
@@ -418,10 +418,10 @@ export class AddressAgent implements ResourceAgent {
 }
 
 const ON_LOOPBACK =
-  "the address is on the loopback interface, where no other node can pass packets on; move it to a network interface, or set `addresses: { drain: 0s }`";
+  "the virtual IP is on the loopback interface, where no other node can pass packets on; move it to a network interface, or set `addresses: { drain: 0s }`";
 
 const ALSO_ON_LOOPBACK =
-  "the address is on the loopback interface too, so this node passes none of its packets on";
+  "the virtual IP is on the loopback interface too, so this node passes none of its packets on";
 
 /** Why an address in this place cannot be handed over. */
 function linkObstacle(placement: Placement): string | undefined {
@@ -441,7 +441,7 @@ function wasMoved(wanted: WantedAddress, held: HeldAddress): string {
 }
 
 function isMachineAddress({ address, interface: name }: HeldAddress): string {
-  return `${address} is the machine's own address on ${name}, which Systole did not add and does not remove; configure another address for the cluster`;
+  return `${address} is the machine's own address on ${name}, which Systole did not add and does not remove; choose another address for the virtual IP`;
 }
 
 function usedByOtherHost({ address }: HeldAddress): string {

@@ -330,7 +330,8 @@ async function operate(
   work: (place: AddressSpec) => Promise<OperationResult>,
 ): Promise<OperationResult> {
   const place = placeOf(resource);
-  if (place === undefined) return { ok: false, kind: "error", reason: `${resource.name} is not an address` };
+  if (place === undefined)
+    return { ok: false, kind: "error", reason: `${resource.name} is not a virtual IP` };
   signal.throwIfAborted();
   return work(place);
 }

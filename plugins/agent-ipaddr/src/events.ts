@@ -20,7 +20,7 @@ export const EVENTS = {
   "address.drain-expired": event(
     "warn",
     { address: "text", tookMs: "number", ended: "number", cut: "number", advice: "text" },
-    "cuts {cut} connections to {address} at the end of a drain",
+    "drops {cut} connections to {address} at the end of a drain",
   ),
   "address.forfeited": event(
     "error",
@@ -40,12 +40,12 @@ export const EVENTS = {
   "address.lease-extended": event(
     "warn",
     { leaseMs: "number", addresses: "number", why: "text" },
-    "extends the lease of its addresses to {leaseMs}",
+    "extends the lease of its virtual IPs to {leaseMs}",
   ),
   "address.not-handed-over": event(
     "warn",
     { address: "text", interface: "text", error: "text" },
-    "cuts connections to {address} in a planned move: {error}",
+    "drops connections to {address} in a switchover: {error}",
   ),
   "address.not-tickled": event(
     "warn",

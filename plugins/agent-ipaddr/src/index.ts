@@ -73,7 +73,7 @@ const parameter = (name: string, title: string, required = false) => ({
 });
 
 const DESCRIPTION: AgentDescription = {
-  title: "An IP address on an interface, announced to the network",
+  title: "A virtual IP on an interface, announced to the network",
   text: "Written as ADDRESS/PREFIX/INTERFACE:LABEL/BROADCAST; only ADDRESS is required.\nIPaddr, IPaddr2 and IPv6addr are other names of this agent.",
   parameters: [
     parameter("ip", "the address, IPv4 or IPv6", true),

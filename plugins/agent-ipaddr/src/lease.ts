@@ -79,7 +79,7 @@ export class PresentAddresses {
     reportTo(this.#log)("address.lease-extended", {
       leaseMs,
       addresses: this.#present[4].size + this.#present[6].size,
-      why: "the kernel needs too long to renew so many addresses, so only the guard removes them before a peer takes over; write a time for addresses.lease to keep it short",
+      why: "the kernel needs too long to renew so many virtual IPs, so only the guard removes them before a peer takes over; write a time for addresses.lease to keep it short",
     });
   }
 }

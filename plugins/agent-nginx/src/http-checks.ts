@@ -57,7 +57,7 @@ export class Checks {
     if (!answer.ok) return `${url.href} ${answer.problem}`;
     const figures = answer.status === 200 ? parseStubStatus(answer.body) : undefined;
     if (figures === undefined) {
-      return `${url.href} answered ${answer.status}, but not with the page of stub_status: add "stub_status;" to its location`;
+      return `${url.href} answered ${answer.status}, but not with the page of stub_status; add "stub_status;" to its location`;
     }
     const dropped = droppedSince(this.#previous.get(url.href), figures);
     if (dropped > 0) {

@@ -114,7 +114,7 @@ export function refusalOf(
   if (promotable && promotes === false)
     return `ocf:${name} cannot be promoted: move it to another group, which starts after this one`;
   if (!promotable && promotes === true && NEED_PROMOTION.has(name))
-    return `ocf:${name} is useful only when one of its copies is promoted: make its group promotable`;
+    return `ocf:${name} is useful only when one of its instances is promoted: make its group promotable`;
   return undefined;
 }
 

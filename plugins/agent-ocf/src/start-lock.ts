@@ -26,8 +26,8 @@ export class StartLock {
       await this.#acquire(signal);
       return await start();
     } catch (cause) {
-      const why = signal.aborted ? "another copy is still starting" : (cause as Error).message;
-      const reason = `its copies start one at a time, and this one has not had its turn: ${why}`;
+      const why = signal.aborted ? "another instance is still starting" : (cause as Error).message;
+      const reason = `its instances start one at a time, and this one has not had its turn: ${why}`;
       return { ok: false, kind: signal.aborted ? "timeout" : "error", reason };
     } finally {
       await this.release();

@@ -47,6 +47,6 @@ export class ClosedStandby {
       const end = await endOfLog(here, timelineOf(segment), startOf(segment, bytes) - back, signal);
       if (end !== undefined) return end;
     }
-    throw new Error(`pg_waldump finds no end of the log near ${segment}`);
+    throw new Error(`pg_waldump finds no end of WAL near ${segment}`);
   }
 }

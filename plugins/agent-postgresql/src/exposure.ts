@@ -35,7 +35,7 @@ export async function whyExposed(here: Installation, signal: AbortSignal): Promi
     if (why !== undefined) return `${rule.place} ${why}`;
   }
   if (uncovered(listens, ["0.0.0.0"]).length === 0 || (await canBindNonlocal())) return undefined;
-  return "a standby must listen on the VIP before it has that address, and Systole may not permit that on this machine; set net.ipv4.ip_nonlocal_bind=1 on all nodes";
+  return "a replica must listen on the VIP before its node holds it, and Systole may not permit that on this machine; set net.ipv4.ip_nonlocal_bind=1 on all nodes";
 }
 
 interface Today {
@@ -61,7 +61,7 @@ export function whyOpened(
   const wildcards = isAny ? ["0.0.0.0", "::"] : [clients.includes(":") ? "::" : "0.0.0.0"];
   const isWide = isAny || networks.some((network) => isWiderThan(clients, network));
   if (!isOpen || !isWide || uncovered(listens, wildcards).length === 0) return undefined;
-  return `admits ${clients} without a password (${method}), and only listen_addresses keeps those clients out. PostgreSQL must listen on the cluster's addresses too, so limit the rule to the network of your clients, or use scram-sha-256`;
+  return `admits ${clients} without a password (${method}), and only listen_addresses keeps those clients out. PostgreSQL must listen on the virtual IPs too, so limit the rule to the network of your clients, or use scram-sha-256`;
 }
 
 export async function rulesIn(here: Installation, path: string, depth = 0): Promise<readonly Rule[]> {

@@ -61,7 +61,7 @@ export function postgresqlAgent(host: Host): ReplicatingAgent {
 
   async function validate(resource: ResourceSpec, signal: AbortSignal): Promise<readonly string[]> {
     if (resource.promotable?.promoted !== 1)
-      return ["its group must have `promotable: {}`, with one promoted copy"];
+      return ["its group must have `promotable: {}`, with one promoted instance"];
     try {
       pathsOf(resource);
       return await problemsOf(of(resource).here, signal);

@@ -134,7 +134,8 @@ export async function compare(
     roomBytes < primary.bytes &&
       `it has room for ${megabytes(roomBytes)} in ${here.paths.data}, and the databases have ${megabytes(primary.bytes)}`,
   ].filter((one) => one !== false);
-  if (obstacle !== undefined) throw new Error(`this machine cannot hold a copy of the database: ${obstacle}`);
+  if (obstacle !== undefined)
+    throw new Error(`this machine cannot hold a replica of the database: ${obstacle}`);
   const { needs } = JSON.parse(primary.profile ?? "{}") as { readonly needs?: Needs };
   const missing = needs === undefined ? [] : await lacksOf(here, needs, signal);
   return missing.length === 0 ? [] : [`this machine lacks ${missing.join(", ")}, which the primary uses`];

@@ -84,7 +84,7 @@ export class ProfileWriter {
   trouble(): string | undefined {
     const [{ refusal } = {}, { failure }] = [this.looked, this.chore];
     if (refusal !== undefined) return `after a restart it would not run, or not replicate: ${refusal}`;
-    return failure && `the standbys cannot compare themselves with it: ${failure}`;
+    return failure && `the replicas cannot compare themselves with it: ${failure}`;
   }
 
   refresh(): Promise<void> {

@@ -28,7 +28,7 @@ export class Progress {
     const hasAdvanced = state && (state.position !== before?.position || state.received !== before.received);
     const isFrozen = processAt(state?.startup ?? 0, () => true)?.frozen === true;
     const stall = isFrozen
-      ? "the process that applies its log was stopped by a signal"
+      ? "the process that replays its WAL was stopped by a signal"
       : hasAdvanced
         ? undefined
         : this.whyStalled(state);
@@ -44,7 +44,7 @@ export class Progress {
   private whyStalled(state: ServerState | undefined): string | undefined {
     const { diskProblem } = this;
     if (this.here.host.clock.nowMs() >= this.probeAtMs) void this.probe();
-    return diskProblem ?? (state?.awaitsLog === true ? "it cannot write its log" : undefined);
+    return diskProblem ?? (state?.awaitsLog === true ? "it cannot write its WAL" : undefined);
   }
 
   private async probe(): Promise<void> {

@@ -25,18 +25,23 @@ const WATCH_MS = 5000;
 const KEPT_REWINDS = 5;
 
 const EVENTS = {
-  "postgresql.data-kept": defineEvent("warn", { path: "text" }, "has kept what only its copy had in {path}", {
-    advice: "delete {path} when you no longer need it",
-  }),
+  "postgresql.data-kept": defineEvent(
+    "warn",
+    { path: "text" },
+    "has kept the data that only this node had in {path}",
+    {
+      advice: "delete {path} when you no longer need it",
+    },
+  ),
   "postgresql.data-deleted": defineEvent(
     "warn",
     { path: "text", reason: "text" },
-    "has deleted its former data in {path} for a new copy, and could not keep it: {reason}",
+    "has deleted its old data in {path} to rebuild the replica, and could not keep it: {reason}",
   ),
   "postgresql.rewind-failed": defineEvent(
     "warn",
     { reason: "text" },
-    "cannot rewind its copy, and copies it anew: {reason}",
+    "cannot rewind its data, and rebuilds the replica: {reason}",
   ),
 };
 
@@ -113,7 +118,7 @@ export class Replacement {
       const control = await controlData(here, signal);
       const timeline = Number(control["Min recovery ending loc's timeline"]);
       const [, fork = start] = forks.findLast(([one]) => one <= timeline) ?? [];
-      if (fork < start) return this.giveUp(`${source.node} does not have the log that it needs`);
+      if (fork < start) return this.giveUp(`${source.node} does not have the WAL that it needs`);
       const end = positionOf(control["Minimum recovery ending location"]);
       await this.keepLog(fork, end, segmentBytes, signal).catch(() => signal.throwIfAborted());
       await markIncomplete(here);

@@ -40,7 +40,7 @@ const EVENTS = {
   "postgresql.roles-restored": defineEvent(
     "warn",
     {},
-    `has given the roles ${AGENT_ROLE} and ${REPLICATION_ROLE} the rights and the password that a failover needs`,
+    `has given the roles ${AGENT_ROLE} and ${REPLICATION_ROLE} the permissions and the password that a failover needs`,
     { advice: "leave these two out of scripts that change roles" },
   ),
 };

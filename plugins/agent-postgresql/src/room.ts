@@ -70,7 +70,7 @@ export async function planRoom(
     );
     if (other !== undefined)
       throw new Error(
-        `the copy needs the directory ${path} for a tablespace, and ${other} there is not known to belong to this database; move it away`,
+        `the replica needs the directory ${path} for a tablespace, and ${other} there is not known to belong to this database; move it away`,
       );
   }
   const directories = [

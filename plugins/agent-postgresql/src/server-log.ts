@@ -23,7 +23,7 @@ interface Entry {
 export async function lastComplaint(here: Installation, wasOpen = false): Promise<string> {
   const { path, entries } = await readLog(here);
   const cause = causeAmong(entries, wasOpen);
-  return cause === undefined ? `${path} names no cause` : `${cause} (see ${path})`;
+  return cause === undefined ? `${path} shows no cause` : `${cause} (see ${path})`;
 }
 
 /** The last message that matches, after what a program has printed just before. */

@@ -41,7 +41,7 @@ it("names the cause of a failed start, although the server before it was open", 
   await expect.poll(async () => (await findPostmaster(here))?.isOpen).toBe(true);
   await reason();
   await server.stop(true, signal);
-  expect(await reason()).toContain("names no cause");
+  expect(await reason()).toContain("shows no cause");
 
   fs.writeFileSync(`${data}/broken`, "");
   await expect(server.start(undefined, signal)).rejects.toThrow("no huge pages");

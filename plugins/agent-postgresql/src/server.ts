@@ -190,7 +190,7 @@ export class Server {
     await shutDown(here, false, signal, PATIENT_MS);
     // A recovery would show commits that no standby has.
     if ((await controlData(here, signal))["Database cluster state"] !== "shut down")
-      throw new Error(`PostgreSQL has not shut down in order: ${await lastComplaint(here)}`);
+      throw new Error(`PostgreSQL has not shut down cleanly: ${await lastComplaint(here)}`);
     if (this.role !== undefined) await writeRole(here, this.role);
     await this.startAsPrimary(signal);
   }

@@ -210,7 +210,7 @@ export async function release(
   const slots = (await ownSlots(here)).map((name) => join(data, "pg_replslot", name));
   if (isCopy) await account.run(["rm", "-rf", ...slots], signal);
   await (isBehind ? here.account.write(signalFile, "") : account.remove(signalFile));
-  const keeps = `${data} keeps a copy of the database, which is stopped and no longer follows.`;
+  const keeps = `${data} still holds the database, which is stopped and no longer replicates.`;
   // A machine that had no cluster of Debian before it joined has none again.
   if (!(await account.exists(join(config, "postgresql.conf")))) return [`${keeps} It has no configuration.`];
   const left = [

@@ -99,9 +99,9 @@ export class Stall {
         hasDiverged: true,
       };
     if (position < log.start)
-      return { problem: `${source.node} does not have the log that it needs`, isFinal: true };
+      return { problem: `${source.node} does not have the WAL that it needs`, isFinal: true };
     if ((suspicion.switches += 1) <= MOST_SWITCHES) await askPrimary(here, route, NEXT_SEGMENT, signal);
-    return { problem: (await lastMessage(here, COMPLAINT)) ?? "the server's log names no cause" };
+    return { problem: (await lastMessage(here, COMPLAINT)) ?? "the server's log shows no cause" };
   }
 
   private async hasBranchedOff({ timeline, forks }: PrimaryLog, position: number): Promise<boolean> {

@@ -92,7 +92,7 @@ function withoutConstraints(element: Xml): Xml {
 async function applyPatch(patch: Xml, { signal }: Call, state: ClusterState): Promise<void> {
   const [source] = select(patch, "/diff/version/source");
   if (source?.attributes["epoch"] !== cibOf(state).attributes["epoch"])
-    throw new Exit(EXIT.outdated, "the cluster record has changed since the patch was made");
+    throw new Exit(EXIT.outdated, "the cluster state has changed since the patch was made");
   for (const { attributes, children } of select(patch, "/diff/change")) {
     const { operation, path = "" } = attributes;
     const [, id] = /\/rsc_location\[@id='(.*)'\]$/.exec(path) ?? [];

@@ -9,7 +9,7 @@ const MAX_KEY_CHARACTERS = 4096;
 const INDEX_RULE = `must be a whole number from 0 to ${MAX_INDEX}`;
 const KEY_RULE = `must be a text of 1 to ${MAX_KEY_CHARACTERS} characters, because md5 and sha1 need a key`;
 const KEY_TEXT_RULE =
-  "must be valid UTF-8; write the key anew, because other nodes would read these bytes as another key";
+  "must be valid UTF-8; write the key again, because other nodes would read these bytes as another key";
 const NO_KEY_RULE = "must be removed, because crc uses no key";
 const ENTRY_RULE = 'must be an entry {index, method, key} whose method is "crc", "md5" or "sha1"';
 

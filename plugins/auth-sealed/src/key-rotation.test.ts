@@ -238,14 +238,14 @@ describe("a change of mode", () => {
     cluster.meet();
     cluster.clock.advance(1);
     cluster.node("master").heardSigned("cluster1");
-    expect((await change("master", "enforce")).reason).toContain("still sends signed frames");
+    expect((await change("master", "enforce")).reason).toContain("still sends signed packets");
   });
 
   it("back to signed frames is refused while a peer accepts only sealed ones", async () => {
     await cluster.start("master");
     await cluster.start("cluster1", "enforce");
     cluster.meet();
-    expect((await change("master", "receive-only")).reason).toContain("accepts only sealed frames");
+    expect((await change("master", "receive-only")).reason).toContain("accepts only encrypted packets");
   });
 
   it("changes nothing if the keys cannot be read", async () => {

@@ -284,18 +284,18 @@ export async function obstacleTo(mode: SealMode, change: ModeChange): Promise<st
   if (mode === "enforce") {
     const signing = present.filter(([, record]) => record.speaks(nowMs) === "signed").map(([node]) => node);
     if (signing.length > 0)
-      return `${signing.join(", ")} still sends signed frames, which this node would refuse; set permissive there first`;
+      return `${signing.join(", ")} still sends signed packets, which this node would refuse; set permissive there first`;
   }
   const silent = await notAnswering(present, change);
   if (silent.length === 0) return undefined;
-  return `${silent.join(", ")} does not answer sealed frames; copy this node's public key there and set receive-only there first`;
+  return `${silent.join(", ")} does not answer encrypted packets; copy this node's public key there and set receive-only there first`;
 }
 
 function notBelieving(present: readonly (readonly [string, PeerRecord])[]): string | undefined {
   const strict = present.filter(([, { mode }]) => mode === "enforce").map(([node]) => node);
   return strict.length === 0
     ? undefined
-    : `${strict.join(", ")} accepts only sealed frames; set permissive there first`;
+    : `${strict.join(", ")} accepts only encrypted packets; set permissive there first`;
 }
 
 function stillSealing(
@@ -305,7 +305,7 @@ function stillSealing(
   const sealing = present.filter(([, record]) => record.speaks(nowMs) === "sealed").map(([node]) => node);
   return sealing.length === 0
     ? undefined
-    : `${sealing.join(", ")} sends sealed frames, which this node could no longer open; set receive-only there first`;
+    : `${sealing.join(", ")} sends encrypted packets, which this node could no longer decrypt; set receive-only there first`;
 }
 
 /** The nodes that have not answered a sealed frame within `ANSWER_MS`. */

@@ -191,7 +191,7 @@ export class SealedFrames implements Sealer, Startable {
 
   async #reload(mode: SealMode): Promise<{ ok: boolean; reason: string }> {
     if (mode === "off" && this.#mode === "off")
-      return { ok: true, reason: "frames are not sealed, because the mode is off" };
+      return { ok: true, reason: "packets are not encrypted, because the mode is off" };
     await this.#begin();
     this.#ownKeys.advance();
     const announced = `keys of other nodes in use: ${this.#ring.peers.join(", ") || "none"}`;

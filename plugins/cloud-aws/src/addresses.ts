@@ -80,7 +80,7 @@ export class Addresses {
   async #kindOf(address: string, instance: string, signal: AbortSignal): Promise<Kind> {
     const { api } = this;
     if (address.includes(":"))
-      throw refusal(`${address} cannot be moved: at AWS, Systole moves only IPv4 addresses`);
+      throw refusal(`${address} cannot be moved, because at AWS Systole moves only IPv4 addresses`);
     const { VpcId = "", NetworkInterfaces = [] } = await api.instance(instance, signal);
     const interfaces = NetworkInterfaces.toSorted(
       (one, other) => (one.Attachment?.DeviceIndex ?? 0) - (other.Attachment?.DeviceIndex ?? 0),

@@ -118,7 +118,7 @@ function groupOf(name: string | undefined, { groups }: ClusterModel, status: Sta
 function serviceOf({ key, resources }: GroupSpec, name: string | undefined): GroupMember {
   const services = resources.filter(({ agent }) => agent !== "ipaddr");
   const service = services.find((one) => one.name === name) ?? services.at(-1);
-  if (service === undefined) throw refusal(`${key} has only addresses, so there is no service to stop`);
+  if (service === undefined) throw refusal(`${key} has only virtual IPs, so there is no service to stop`);
   const { monitorEveryMs, onFail } = service.rules ?? {};
   if (monitorEveryMs === 0)
     throw refusal(`${service.name} is not monitored, so the cluster would not start it again`);
@@ -237,7 +237,7 @@ function observerOf({ from }: DrillRequest, owner: string, home: string, status:
     home;
   if (others.includes(observer)) return observer;
   throw refusal(
-    `the client must run on another node than ${owner}, which gets the fault; the other nodes are: ${others.join(", ") || "none"}`,
+    `the client must run on another node than ${owner}, which gets the fault; the other nodes are ${others.join(", ") || "none"}`,
   );
 }
 
@@ -249,7 +249,7 @@ function urlsOf(
   const member = resources.find(({ agent }) => agent === "ipaddr");
   const spec = model.resources.find(({ name }) => name === member?.name);
   const address = (spec?.args[0] ?? spec?.parameters["ip"])?.split("/")[0];
-  if (address === undefined) throw refusal(`${key} has no address; say with --url how users reach it`);
+  if (address === undefined) throw refusal(`${key} has no virtual IP; say with --url how users reach it`);
   const host = isIPv6(address) ? `[${address}]` : address;
   const tcp = ports.flatMap((port) => /^(\d+)\/tcp$/.exec(port)?.[1] ?? []);
   return tcp.length === 0 || tcp.includes("80") || tcp.includes("443")

@@ -110,7 +110,7 @@ export function reportText({ result, problem, measured, owner = "", observer }: 
     if (reset !== undefined) lines.push(`reset:  ${resetText(reset, owner)}`);
     if (takenOverBy === observer)
       lines.push(
-        `The client ran on ${observer}, which took over, so the gap leaves out the time that switches and routers need to follow the address.`,
+        `The client ran on ${observer}, which took over, so the gap leaves out the time that switches and routers need to follow the virtual IP.`,
       );
   }
   const head =

@@ -71,7 +71,7 @@ async function observe(worker: Worker, order: DrillOrder, before: StatusDocument
   if (attempts.at(-1)?.ok !== true)
     problem ??= `${url} does not answer after the drill; see \`systole status\``;
   if (doubt !== undefined)
-    problem ??= `${order.observer} took ${order.group} over, but clients may not have reached it: ${doubt}; remove the cause, and try again`;
+    problem ??= `${order.observer} took ${order.group} over, but clients may not have reached it (${doubt}); fix the cause, and try again`;
   problem ??= shortcomingOf(measured, order);
   const now = ownersIn(await worker.status())[order.group] ?? "no node";
   const meanwhile = measured.takenOverBy === undefined ? "" : `was served by ${measured.takenOverBy}, and `;

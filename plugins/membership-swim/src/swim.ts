@@ -295,7 +295,7 @@ class Swim implements MembershipMachine {
 
   private reportNameTaken(by: string): void {
     const { self } = this.init;
-    const sentence = `another machine uses the name ${self} too (heard through ${by}); rename one of the two`;
+    const sentence = `another machine uses the name ${self} too (reported by ${by}); rename one of the two`;
     if (this.openProblems.note(self, sentence)) this.outbox.event("node.name-taken", { node: self });
   }
 }

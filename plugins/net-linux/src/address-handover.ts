@@ -89,7 +89,7 @@ export class LinuxHandover implements AddressHandover {
         const rules = planChanges([], [{ address, silence, forwarding }]).rules("lasting", () => []);
         trial = {
           atMs: performance.now(),
-          result: changeRules("use nftables for addresses", rules, "trial"),
+          result: changeRules("use nftables for virtual IPs", rules, "trial"),
         };
         this.#trials.set(key, trial);
       }
@@ -222,7 +222,7 @@ export class LinuxHandover implements AddressHandover {
     );
     if (other !== undefined) return other.address;
     throw addressFailed(
-      `silence an address of ${name}`,
+      `suppress ARP for a virtual IP on ${name}`,
       "the interface has no other address of the same network; add one that belongs to this node",
     );
   }

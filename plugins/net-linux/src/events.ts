@@ -12,7 +12,7 @@ export const EVENTS = {
   "guard.failing": event(
     "error",
     { "pid?": "number", code: "json", signal: "json", againAfterMs: "number" },
-    "sees its address guard end again and again",
+    "sees its VIP guard exit repeatedly",
   ),
   "guard.removed": event(
     "warn",

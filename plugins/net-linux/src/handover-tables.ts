@@ -173,7 +173,7 @@ export class HandoverTables {
     );
     reportTo(this.#log)("address.rules-restored", {
       addresses,
-      why: "another program has deleted them during a planned move, as a reload of the firewall does",
+      why: "another program has deleted them during a switchover, as a reload of the firewall does",
     });
     return true;
   }

@@ -37,7 +37,7 @@ export const commands: Commands = (program, terminal, machine) => {
   program
     .command("report")
     .description(
-      "write one archive for support: journals, logs and configuration of all nodes, without secrets",
+      "write one archive for support: event logs, log files and configuration of all nodes, without secrets",
     )
     .argument("[file]", "name of the new archive; systole-report-TIME.tar.gz unless given")
     .addOption(

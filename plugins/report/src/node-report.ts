@@ -64,7 +64,7 @@ export async function nodeReport(machine: Machine, request: Request): Promise<No
   );
   const notes = status === undefined ? ["no daemon answers, so its status and findings are missing"] : [];
   if (Object.keys(files).length === 0) notes.push(`there is no configuration in ${haDir}; see --ha-dir`);
-  if (last === undefined) notes.push(`there is no journal in ${stateDir}; see --state-dir`);
+  if (last === undefined) notes.push(`there is no event log in ${stateDir}; see --state-dir`);
   else files[JOURNAL_FILE] = journalText(machine, request, masks);
   const sources: Sources = {
     ...machineSources(machine, loaded),

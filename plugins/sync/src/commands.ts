@@ -10,11 +10,11 @@ Exit codes: 0 equal · 2 files differ · 1 a node could not be compared · 102 n
 `;
 
 const SYNC_HELP = `
-\`sync\` in systole.yaml names the files. docs/sync.md is the guide.
+\`sync\` in systole.yaml lists the files. docs/sync.md is the guide.
 
 Examples:
   systole sync web                 copy from the node that serves web
-  systole sync web --from bravo    make the files of bravo count on all nodes
+  systole sync web --from bravo    use the files of bravo on all nodes
   systole sync web --versions      list the versions that this node keeps
   systole sync web --restore 3     go back to one of them on all nodes
 `;

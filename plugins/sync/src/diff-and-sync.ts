@@ -38,7 +38,7 @@ export async function diff(
     group === undefined ? await differingFiles(machine, runDir) : [await client.compare(client.group(group))];
   if (json === true) printJson(out, { groups });
   else if (groups.length === 0)
-    print(out, "No group has known files; name them below `sync` in systole.yaml.");
+    print(out, "No group has known files; list them under `sync` in systole.yaml.");
   else for (const comparison of groups) await printComparison(comparison, client, out);
   if (groups.some(({ differences }) => differences.length > 0)) return EXIT_CODES.changes;
   return groups.some(({ unanswered }) => unanswered.length > 0) ? EXIT_CODES.error : EXIT_CODES.ok;
@@ -71,8 +71,8 @@ async function printComparison(comparison: Comparison, client: SyncClient, out: 
   print(
     out,
     isSynced
-      ? `${advised`systole sync ${group}`} copies the files that \`sync\` names from the serving node to the others.`
-      : "To have these files copied, name them below `sync` in systole.yaml (docs/sync.md).",
+      ? `${advised`systole sync ${group}`} copies the files that \`sync\` lists from the serving node to the others.`
+      : "To have these files copied, list them under `sync` in systole.yaml (docs/sync.md).",
   );
 }
 
@@ -113,7 +113,7 @@ export async function sync(
   const namedSource = from ?? (restore === undefined ? undefined : client.self);
   const node = namedSource ?? source;
   if (node === undefined)
-    throw fileRefusal(`no node serves ${group}; choose the node whose files count with --from NODE`);
+    throw fileRefusal(`no node serves ${group}; choose the node whose files to use with --from NODE`);
   const cause = namedSource === undefined ? "request" : "choice";
   const answer = await client.ask(
     node,
@@ -122,7 +122,7 @@ export async function sync(
     Math.ceil(options.timeout * 1000),
   );
   const isLate = !answer.ok && answer.code === "timeout";
-  const advice = isLate ? `; the copy goes on, and ${advised`systole diff ${group}`} shows its result` : "";
+  const advice = isLate ? `; the copy continues, and ${advised`systole diff ${group}`} shows its result` : "";
   const nodes = answer.ok ? answer.value : [{ node, ok: false, reason: answer.reason + advice }];
   const ok = nodes.every((result) => result.ok);
   if (json === true) printJson(out, { ok, nodes });

@@ -24,10 +24,10 @@ export async function copyFilesTo(to: string, { call, model }: DaemonContext): P
       throw new Error(
         `the files of ${group} were not copied: ${namedReason(failed)}; correct that, or join with --keep-files`,
       );
-    const reason = results.find(({ node }) => node === to)?.reason ?? "";
-    if (reason.startsWith("updated"))
+    const { reason, changed = false } = results.find(({ node }) => node === to) ?? {};
+    if (changed)
       sentences.push(
-        `It has the files of ${group} from ${source} now (${reason}); ${advised`systole sync ${group} --versions`} lists its former ones.`,
+        `It has the files of ${group} from ${source} now (${reason}); ${advised`systole sync ${group} --versions`} lists its previous versions.`,
       );
   }
   return sentences;

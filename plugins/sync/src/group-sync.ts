@@ -192,7 +192,7 @@ export class GroupSync {
   private expectSealed(): void {
     if (!this.init.isSealed())
       throw fileRefusal(
-        `files are only copied over sealed frames, and ${this.init.self} is not in the mode enforce; ${SEAL_ADVICE}`,
+        `files are only copied over encrypted links, and ${this.init.self} is not in mode enforce; ${SEAL_ADVICE}`,
       );
     const distrust = this.init.distrust();
     if (distrust !== undefined) throw fileRefusal(`${this.init.self} copies no files. ${distrust}`);
@@ -272,7 +272,7 @@ export class GroupSync {
       );
       if (newest === undefined)
         throw fileRefusal(
-          `${[this.init.self, ...unknown.map(([node]) => node)].join(" and ")} have different changes, made while they were apart; ${choiceAdvice(service.group)}`,
+          `${[this.init.self, ...unknown.map(([node]) => node)].join(" and ")} have different changes, made while they could not reach each other; ${choiceAdvice(service.group)}`,
         );
       return `received newer files from ${newest[0]}: ${await this.take(...newest, "request")}`;
     }
@@ -363,7 +363,7 @@ export class GroupSync {
     if (version?.scope !== scopeDigest(service) || (cause === "auto" && isDone)) return same;
     const answer = await this.ask(node, { ask: "take", group: service.group, version, cause }, v.string());
     if (!answer.ok) return { node, ok: false, reason: answer.reason };
-    return answer.value === "" ? same : { node, ok: true, reason: `updated ${answer.value}` };
+    return answer.value === "" ? same : { node, ok: true, reason: `updated ${answer.value}`, changed: true };
   }
 
   private async ask<Value>(

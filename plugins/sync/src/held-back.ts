@@ -76,7 +76,7 @@ export async function heldBack(
       )
     : [])
     held.push(
-      skippedEntry(path, `a package has installed ${path} anew on ${self}; ${choiceAdvice(service.group)}`),
+      skippedEntry(path, `a package has reinstalled ${path} on ${self}; ${choiceAdvice(service.group)}`),
     );
   return cause === "choice"
     ? held

@@ -25,8 +25,8 @@ export function syncSchema(parts: SchemaParts) {
       list(
         text(PATH, /^\/[^*]*$/),
         MAX_SYNCED_PATHS,
-        "paths; name their directory instead",
-        "name at least one file or directory",
+        "paths; list their directory instead",
+        "list at least one file or directory",
       ),
       "Files, and directories with everything below them, e.g. `[/etc/nginx, /etc/letsencrypt]`.",
     ),

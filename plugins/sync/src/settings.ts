@@ -61,7 +61,7 @@ function checkSync(
     }
   }
   if (earlier.length > 0 && sealing.mode !== "enforce") {
-    const message = `files are compared but not copied, because not all frames are sealed; ${SEAL_ADVICE}`;
+    const message = `files are compared but not copied, because not all traffic is encrypted; ${SEAL_ADVICE}`;
     problems.warning(place(), "sync.not-sealed", message);
   }
 }
@@ -69,7 +69,7 @@ function checkSync(
 function pathProblem(path: string, own: readonly string[], earlier: readonly string[]): string | undefined {
   const kept = own.find((one) => overlaps(path, one));
   if (kept !== undefined)
-    return `${path} cannot be copied, because each node needs its own ${kept}; name only the files of the service`;
+    return `${path} cannot be copied, because each node needs its own ${kept}; list only the files of the service`;
   if (DATABASES.some((name) => isWithin(path, `/var/lib/${name}`)))
     return `${path} belongs to a database, and ${DATABASE_ADVICE}`;
   const twice = earlier.find((one) => overlaps(path, one));

@@ -87,7 +87,9 @@ export const State = v.object({
 });
 
 /** What a copy did on each node. */
-export const Results = v.array(v.object({ node: v.string(), ok: v.boolean(), reason: v.string() }));
+export const Results = v.array(
+  v.object({ node: v.string(), ok: v.boolean(), reason: v.string(), changed: v.optional(v.boolean()) }),
+);
 export type Results = v.InferOutput<typeof Results>;
 
 /** Throws `SYNC_REFUSED` for a failure. */
@@ -102,5 +104,5 @@ export function namedReason({ node, reason }: { readonly node: string; readonly 
 }
 
 export function choiceAdvice(group: string): string {
-  return `compare with ${advised`systole diff ${group}`}, then choose the node whose files count with ${advised`systole sync ${group} --from NODE`}`;
+  return `compare with ${advised`systole diff ${group}`}, then choose the node whose files to use with ${advised`systole sync ${group} --from NODE`}`;
 }

@@ -377,7 +377,7 @@ class SyncTask implements DaemonTask {
   /** Only files of the group are shown, and only with the content that was listed with their mode. */
   private async show(group: string, paths: readonly string[], signal: AbortSignal): Promise<FileContents> {
     if (!this.context.isSealed())
-      return paths.map(() => ({ withheld: "frames are not sealed; run `systole keys seal`" }));
+      return paths.map(() => ({ withheld: "traffic is not encrypted; run `systole keys seal`" }));
     if (distrustOfPeers(this.context.machine.files, this.context) !== undefined)
       return paths.map(() => ({ withheld: "the keys were exchanged under a short key" }));
     const files = byPath(await this.list(group, signal));

@@ -97,9 +97,9 @@ export class HttpTransport implements Transport {
         signal,
       });
     }
-    life.ends.abort(new Error("the medium was stopped"));
+    life.ends.abort(new Error("the link was stopped"));
     await Promise.all(this.#calls);
-    for (const { failed } of this.#waiting.splice(0)) failed("the medium was stopped");
+    for (const { failed } of this.#waiting.splice(0)) failed("the link was stopped");
   }
 
   /** Resolves when the function has accepted the frame. */
@@ -108,9 +108,9 @@ export class HttpTransport implements Transport {
       return Promise.reject(tooLarge(frame.byteLength, this.medium));
     return new Promise((resolve, reject) => {
       const failed = (reason: string): void => reject(sendFailed(this.medium, reason));
-      if (this.#running === undefined) return failed("the medium is not started");
+      if (this.#running === undefined) return failed("the link is not started");
       if (this.#waiting.length >= HTTP_LIMITS.waiting)
-        this.#waiting.shift()?.failed("the function is too slow, so newer frames replaced this one");
+        this.#waiting.shift()?.failed("the function is too slow, so newer packets replaced this one");
       this.#waiting.push({ frame: frame.slice(), sent: resolve, failed });
       this.#callSoon();
     });
@@ -197,7 +197,7 @@ function reasonOf(attempt: Attempt): string {
     case "refused":
       return `the function refuses the call: ${attempt.body}`;
     case "answered":
-      return "its answer has no frames; check that the url is that of a node with this version";
+      return "its answer has no packets; check that the url is that of a node with this version";
     case "stale":
       return `the function refuses the date of the call; its clock says ${new Date(attempt.atMs).toISOString()}`;
     case "under-way":
@@ -206,12 +206,12 @@ function reasonOf(attempt: Attempt): string {
 }
 
 function tooLarge(frameBytes: number, medium: string): SystoleError {
-  const message = `A frame of ${frameBytes} bytes is too large for a call (${MAX_EXCHANGED_FRAME_BYTES}).`;
+  const message = `A packet of ${frameBytes} bytes is too large for a call (${MAX_EXCHANGED_FRAME_BYTES}).`;
   return new SystoleError("FRAME_TOO_LARGE", message, { details: { medium, frameBytes } });
 }
 
 function sendFailed(medium: string, reason: string): SystoleError {
-  const message = `The frame was not sent over ${medium}: ${reason}.`;
+  const message = `The packet was not sent over ${medium}: ${reason}.`;
   return new SystoleError("TRANSPORT_SEND_FAILED", message, { retryable: true, details: { medium } });
 }
 

@@ -48,7 +48,7 @@ describe("the configuration", () => {
     [{ keepaliveSeconds: 0 }, /1 or more/],
     [{ clientId: "same" }, /\{node\}/],
     [{ prefix: "a/#" }, /without \+ and #/],
-    [{ name: "a b" }, /without blanks/],
+    [{ name: "a b" }, /without spaces/],
   ])("refuses %o with a correction, and does not repeat secrets", (broker, message) => {
     expect(problems(broker)).toMatch(message);
     expect(problems(broker)).not.toContain("s3cret");

@@ -70,7 +70,7 @@ const Broker = v.pipe(
     /** Name of the broker. The medium is called `mqtt:NAME`. */
     name: v.pipe(
       v.string("must be a name; `transports` refers to the broker as mqtt:NAME"),
-      v.regex(/^[^\s/]{1,253}$/, "a name has at most 253 characters, without blanks and slashes"),
+      v.regex(/^[^\s/]{1,253}$/, "a name has at most 253 characters, without spaces and slashes"),
     ),
     /** `mqtt://`, `mqtts://`, `ws://` or `wss://`, without user and password. */
     url: Url,

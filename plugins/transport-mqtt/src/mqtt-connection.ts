@@ -137,7 +137,7 @@ export class Connection {
     this.client.end(!this.client.connected, {}, () => undefined);
     const closed = this.closed.then(() => true);
     if ((await waitFor(closed, { limitMs: STOP_WAIT_MS })) === undefined) this.client.stream.destroy();
-    this.publisher.rejectAll("the medium was stopped");
+    this.publisher.rejectAll("the link was stopped");
   }
 
   /** Ends the connection at once. */
@@ -281,7 +281,7 @@ class Publisher {
     if (this.client.stream.writableLength > MAX_WAITING_BYTES)
       return refused("the broker does not read what is sent to it");
     if (this.pending.size >= MAX_UNACKNOWLEDGED)
-      return refused(`the broker has not acknowledged ${MAX_UNACKNOWLEDGED} frames`);
+      return refused(`the broker has not acknowledged ${MAX_UNACKNOWLEDGED} packets`);
     const qos = this.highestQos === 0 ? 0 : wantedQos;
     // Copied, because the caller may use its buffer again after this call.
     const payload = Buffer.from(frame);

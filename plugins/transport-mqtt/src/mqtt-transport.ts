@@ -130,12 +130,12 @@ export class MqttTransport implements Transport {
     if (frame.byteLength > MAX_FRAME_BYTES)
       throw new SystoleError(
         "FRAME_TOO_LARGE",
-        `A frame of ${frame.byteLength} bytes is too large for ${this.medium} (${MAX_FRAME_BYTES}).`,
+        `A packet of ${frame.byteLength} bytes is too large for ${this.medium} (${MAX_FRAME_BYTES}).`,
         { details: { medium: this.medium, frameBytes: frame.byteLength } },
       );
     const { session } = this;
     try {
-      if (session === undefined) throw new Error("the medium is not started");
+      if (session === undefined) throw new Error("the link is not started");
       // Refused, because other nodes take an empty message for a will.
       if (frame.byteLength === 0) throw new Error("it is empty");
       if (session.connection?.isOpen !== true) throw new Error(this.condition);
@@ -143,7 +143,7 @@ export class MqttTransport implements Transport {
     } catch (cause) {
       throw new SystoleError(
         "TRANSPORT_SEND_FAILED",
-        `The frame was not sent on ${this.medium}: ${errorText(cause)}.`,
+        `The packet was not sent on ${this.medium}: ${errorText(cause)}.`,
         {
           retryable: session !== undefined,
           details: { medium: this.medium },
@@ -156,11 +156,11 @@ export class MqttTransport implements Transport {
   /** Checks whether the broker delivers this node's frames. Resolves to `carried`, or to the reason why not. Never rejects. */
   async probe(signal: AbortSignal): Promise<string> {
     const { session } = this;
-    if (session === undefined) return `the medium is not used; name ${this.medium} under transports`;
+    if (session === undefined) return `the link is not used; name ${this.medium} under transports`;
     if (session.connection?.isOpen !== true) return this.condition;
     return (await session.connection.carries(signal))
       ? "carried"
-      : "it did not return this node's frame in time";
+      : "it did not return this node's packet in time";
   }
 
   private async prepare(): Promise<Session> {
@@ -270,7 +270,7 @@ export class MqttTransport implements Transport {
   }
 
   private startFailed(reason: string, cause?: unknown): SystoleError {
-    return new SystoleError("TRANSPORT_START_FAILED", `Medium ${this.medium} cannot be opened: ${reason}.`, {
+    return new SystoleError("TRANSPORT_START_FAILED", `Link ${this.medium} cannot be opened: ${reason}.`, {
       details: { medium: this.medium },
       cause,
     });

@@ -69,7 +69,7 @@ describe.skipIf(WITHOUT_MOSQUITTO !== undefined)("two brokers in one plugin", ()
     closing.push(() => host.close());
     expect(await host.get(Quorum, "mqtt:west").ask(QUESTION, signal)).toEqual({
       kind: "unreachable",
-      reason: "the broker mqtt:west: the medium is not used; name mqtt:west under transports",
+      reason: "the broker mqtt:west: the link is not used; name mqtt:west under transports",
     });
   });
 });

@@ -116,12 +116,12 @@ export class PingTransport implements Transport {
     if (frame.byteLength > MAX_FRAME_BYTES) {
       throw new SystoleError(
         "FRAME_TOO_LARGE",
-        `A frame of ${frame.byteLength} bytes does not fit an ICMP echo (${MAX_FRAME_BYTES}).`,
+        `A packet of ${frame.byteLength} bytes does not fit an ICMP echo (${MAX_FRAME_BYTES}).`,
         { details: { node: this.#node.name, frameBytes: frame.byteLength } },
       );
     }
     const sockets = this.#sockets;
-    if (sockets === undefined) throw this.#sendFailed(new Error("the medium is not started"), false);
+    if (sockets === undefined) throw this.#sendFailed(new Error("the link is not started"), false);
     const data = Uint8Array.from(frame);
     const sequence = this.#window.send(data);
     const outcomes = await Promise.allSettled(

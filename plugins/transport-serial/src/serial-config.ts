@@ -20,7 +20,7 @@ export const SerialConfig = v.strictObject({
     v.array(Port),
     v.check(
       (ports) => new Set(ports.map(({ device }) => device)).size === ports.length,
-      "must not have two media with the same device",
+      "must not have two links with the same device",
     ),
   ),
 });

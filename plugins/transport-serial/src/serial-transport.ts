@@ -94,7 +94,7 @@ export class SerialTransport implements Transport {
     }
     const device = this.#device;
     this.#device = undefined;
-    this.#writer.disconnect(new Error("the medium was stopped"));
+    this.#writer.disconnect(new Error("the link was stopped"));
     await device?.close();
   }
 
@@ -102,19 +102,19 @@ export class SerialTransport implements Transport {
     if (frame.byteLength > MAX_FRAME_BYTES) {
       throw new SystoleError(
         "FRAME_TOO_LARGE",
-        `A frame of ${frame.byteLength} bytes is too large for a serial line (${MAX_FRAME_BYTES}).`,
+        `A packet of ${frame.byteLength} bytes is too large for a serial line (${MAX_FRAME_BYTES}).`,
         { details: { medium: this.#config.name, frameBytes: frame.byteLength } },
       );
     }
     try {
-      if (this.#running === undefined) throw new Error("the medium is not started");
+      if (this.#running === undefined) throw new Error("the link is not started");
       // The receiver requests the piece again, and learns to ask for fewer.
       if (kind === "bulk" && this.#writer.queuedMs() > MAX_WAIT_OF_BULK_MS) return;
       await this.#writer.send(frame);
     } catch (cause) {
       throw new SystoleError(
         "TRANSPORT_SEND_FAILED",
-        `The frame was not sent on ${this.#config.name}: ${errorText(cause)}.`,
+        `The packet was not sent on ${this.#config.name}: ${errorText(cause)}.`,
         { retryable: this.#running !== undefined, details: { medium: this.#config.name }, cause },
       );
     }
@@ -191,7 +191,7 @@ export class SerialTransport implements Transport {
 function startFailed(port: SerialPortConfig, cause: unknown): SystoleError {
   return new SystoleError(
     "TRANSPORT_START_FAILED",
-    `Medium ${port.name} cannot be opened: ${errorText(cause)}. Does another program use ${port.device}?`,
+    `Link ${port.name} cannot be opened: ${errorText(cause)}. Does another program use ${port.device}?`,
     { details: { medium: port.name, device: port.device, baud: port.baud }, cause },
   );
 }
@@ -266,7 +266,7 @@ export class PacedWriter {
       this.#queue.length > 1 &&
       (this.#queue.length > MAX_QUEUED_FRAMES || this.queuedMs() > MAX_QUEUED_LINE_MS)
     ) {
-      this.#takeFirst()?.rejected(new Error("the line is too slow, so newer frames replaced this one"));
+      this.#takeFirst()?.rejected(new Error("the line is too slow, so newer packets replaced this one"));
     }
   }
 

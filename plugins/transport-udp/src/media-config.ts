@@ -50,7 +50,7 @@ const Ucast = v.strictObject({
   address: v.pipe(
     v.string(),
     v.check(isAddress, "must be an IPv4 or IPv6 address"),
-    v.check((text) => !isMulticast(text), "is a multicast address; use a multicast medium for it"),
+    v.check((text) => !isMulticast(text), "is a multicast address; use a multicast link for it"),
   ),
   /** The peer's node name, if it is known. */
   node: v.optional(v.string()),
@@ -88,7 +88,7 @@ export const Medium = v.pipe(
     if (medium.kind === "bcast") return true;
     const zone = (medium.kind === "ucast" ? medium.address : medium.group).split("%")[1];
     return zone === undefined || zone === medium.interface;
-  }, "has an address whose zone (after %) is not the medium's interface; correct one of them"),
+  }, "has an address whose zone (after %) is not the link's interface; correct one of them"),
 );
 export type Medium = v.InferOutput<typeof Medium>;
 
@@ -97,7 +97,7 @@ export const UdpConfig = v.strictObject({
     v.array(Medium),
     v.check(
       (media) => new Set(media.map(({ name }) => name)).size === media.length,
-      "must not have two media with the same name",
+      "must not have two links with the same name",
     ),
   ),
 });

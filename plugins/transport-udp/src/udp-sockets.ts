@@ -128,10 +128,10 @@ export class Writer {
     const [socket] = this.#sockets.sockets;
     const address = to ?? this.#destination;
     if (socket === undefined || address === undefined)
-      return Promise.reject(new Error("the medium has no open socket"));
+      return Promise.reject(new Error("the link has no open socket"));
     if (this.#pending.size >= MAX_PENDING_SENDS) {
       return Promise.reject(
-        new Error(`the network is too slow: ${MAX_PENDING_SENDS} frames are already waiting to be sent`),
+        new Error(`the network is too slow: ${MAX_PENDING_SENDS} packets are already waiting to be sent`),
       );
     }
     return this.#send(socket, frame, address);
@@ -147,7 +147,7 @@ export class Writer {
     for (const [reject, socket] of this.#pending) {
       if (open.has(socket)) continue;
       this.#pending.delete(reject);
-      reject(new Error("the socket was closed before the frame was sent"));
+      reject(new Error("the socket was closed before the packet was sent"));
     }
   }
 

@@ -99,7 +99,7 @@ export class UdpTransport implements Transport {
       signal.throwIfAborted();
       await waitFor(this.#shared.follower(this.medium).join(this.#part), { signal });
       signal.throwIfAborted();
-      if (this.#running?.writer !== writer) throw new Error("the medium was stopped while it was starting");
+      if (this.#running?.writer !== writer) throw new Error("the link was stopped while it was starting");
       if (this.#condition.kind === "failed") throw this.#condition.cause;
       this.#started = true;
     } catch (error) {
@@ -123,13 +123,13 @@ export class UdpTransport implements Transport {
     if (frame.byteLength > MAX_FRAME_BYTES) {
       throw new SystoleError(
         "FRAME_TOO_LARGE",
-        `The frame was not sent: it has ${frame.byteLength} bytes, and a UDP datagram holds at most ${MAX_FRAME_BYTES}.`,
+        `The packet was not sent: it has ${frame.byteLength} bytes, and a UDP datagram holds at most ${MAX_FRAME_BYTES}.`,
         { details: { medium: this.#config.name, frameBytes: frame.byteLength } },
       );
     }
     try {
       const { writer } = this.#running ?? {};
-      if (writer === undefined) throw new Error("the medium is not running");
+      if (writer === undefined) throw new Error("the link is not running");
       // Also send the frame to nodes that have no configured address. Only the medium's own address decides whether the send succeeds.
       for (const address of this.#unlisted()) writer.send(frame, address).catch(() => undefined);
       await writer.send(frame);
@@ -164,7 +164,7 @@ export class UdpTransport implements Transport {
     const why = this.#condition.kind === "waiting" ? this.#condition.reason : errorText(cause);
     return new SystoleError(
       "TRANSPORT_SEND_FAILED",
-      `A frame was not sent over medium ${this.#config.name}: ${why}.`,
+      `A packet was not sent over link ${this.#config.name}: ${why}.`,
       {
         retryable: this.#running !== undefined,
         details: { medium: this.#config.name, code: errnoOf(cause) },
@@ -210,7 +210,7 @@ export class UdpTransport implements Transport {
     this.#receiver?.failed(
       new SystoleError(
         "TRANSPORT_START_FAILED",
-        `Medium ${this.#config.name} carries no frames until this is solved: ${reason}.`,
+        `Link ${this.#config.name} carries no packets until this is solved: ${reason}.`,
         {
           retryable: true,
           details: { medium: this.#config.name, reason },
@@ -257,7 +257,7 @@ function conditionOf(
 function startFailed(medium: Medium, cause: unknown): SystoleError {
   return new SystoleError(
     "TRANSPORT_START_FAILED",
-    `Medium ${medium.name} cannot use port ${medium.port} on interface ${medium.interface}: ${errorText(cause)}.`,
+    `Link ${medium.name} cannot use port ${medium.port} on interface ${medium.interface}: ${errorText(cause)}.`,
     { details: { medium: medium.name, interface: medium.interface, port: medium.port }, cause },
   );
 }

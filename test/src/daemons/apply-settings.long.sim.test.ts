@@ -136,7 +136,7 @@ it("adds a network, gives one up only if all stay heard, and rolls back", async 
   set(alpha, { media: [{ unicast: { interface: "eth0", port: 695 } }] });
   expect(await alpha.systole("apply")).toMatchObject({
     code: 1,
-    out: saying("none of the present media stays"),
+    out: saying("none of the current links remains"),
   });
   set(alpha, first);
   await atRest();

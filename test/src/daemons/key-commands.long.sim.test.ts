@@ -24,7 +24,7 @@ it("takes new signing keys, keeps the old ones if the new ones are invalid, and 
   expect(await hearsWith(alpha, "auth 2\n1 sha1 oldsecret\n2 sha1 newsecret\n")).toBe(true);
   expect(cluster.events("daemon.keys.renewed")).toMatchObject([{ level: "info", fields: { sign: 2 } }]);
   bravo.write(AUTHKEYS, "auth 2\n2 sha1 newsecret\n");
-  expect(await bravo.must("keys reload")).toContain("this node signs frames with key 2");
+  expect(await bravo.must("keys reload")).toContain("this node signs packets with key 2");
   for (const text of ["auth 1\n1 crc\n", "auth 3\n1 sha1 brokensecret\n"])
     expect(await hearsWith(bravo, text)).toBe(true);
   expect(cluster.events("daemon.keys.kept")).toMatchObject([
@@ -32,7 +32,7 @@ it("takes new signing keys, keeps the old ones if the new ones are invalid, and 
     { level: "error" },
   ]);
   for (const line of ["keys reload", "reload"])
-    expect(await bravo.systole(line)).toMatchObject(refusal(`${line}: the keys that sign frames were not`));
+    expect(await bravo.systole(line)).toMatchObject(refusal(`${line}: the keys that sign packets were not`));
   bravo.files.change(AUTHKEYS, { mode: 0o644 });
   expect(await hearsWith(bravo, "auth 3\n3 sha1 opensecret\n")).toBe(true);
   expect(cluster.story().join()).not.toMatch(/\wsecret/);
@@ -79,7 +79,7 @@ it("rotates a key in steps, and revokes that of a node which still sends only by
       .join();
   expect(await alpha.must("status")).toContain("sends sealed frames");
   expect(await alpha.must("keys rotate")).toMatch(
-    /^add: the other nodes receive (\w+); waiting for bravo, charlie\nactivate: \1 is in use; (?!\1)\w+ still opens older messages\ndone: \1 is the only key\n$/,
+    /^add: the other nodes receive (\w+); waiting for bravo, charlie\nactivate: \1 is in use; (?!\1)\w+ still decrypts older packets\ndone: \1 is the only key\n$/,
   );
   expect(await alpha.systole("keys rotate --timeout 1")).toMatchObject(refusal("the daemon continues", 124));
   for (const [node, words] of Object.entries({

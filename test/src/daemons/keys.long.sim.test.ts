@@ -67,7 +67,7 @@ it("refuses other changes during a rotation, and finishes it when its node has b
   await halfRotated();
   charlie.cutPower();
   await cluster.until(async () =>
-    expect(await bravo.must("update --status")).toContain("alpha goes on in place of charlie"),
+    expect(await bravo.must("update --status")).toContain("alpha takes over the job from charlie"),
   );
   const reason =
     "a rotation of the shared key, started on charlie, is under way; `systole update --follow` shows it";
@@ -103,7 +103,7 @@ it("seals after an interruption, stays so with an older text in the record, and 
   await when(bravo, () => textOf(bravo).includes("receive-only"));
   alpha.process("seal")?.signal("SIGKILL");
   expect((await killed).code).toBeNull();
-  expect(await charlie.must("update --follow")).toContain("only sealed frames now");
+  expect(await charlie.must("update --follow")).toContain("only encrypted packets now");
   for (const one of all) await one.must("plan");
   await bravo.must("reload");
   await alpha.must("restart-daemon");

@@ -32,7 +32,7 @@ it("refuses if the others would lose the quorum, or nobody can take over", async
   const { alpha, bravo, charlie, settled } = await joined(3);
   await charlie.must("stop");
   await settled("web alpha", [alpha, bravo]);
-  expect(await ask(bravo, "leave")).toMatchObject(refused("not heard (charlie)"));
+  expect(await ask(bravo, "leave")).toMatchObject(refused("unreachable (charlie)"));
   await alpha.must("node standby bravo");
   expect(await ask(alpha, "leave")).toMatchObject(refused("no other node can serve web"));
   for (const line of ["node online bravo", "maintenance on"]) await alpha.must(line);
@@ -51,7 +51,7 @@ it("hands over without a lost request and gives the files back, and needs --forc
   await settled();
   const mend = isolate(charlie);
   await cluster.until(async () => /alpha +dead.*bravo +dead/s.test(await charlie.must("status")));
-  expect(await ask(charlie, "leave")).toMatchObject(refused("hears no other node"));
+  expect(await ask(charlie, "leave")).toMatchObject(refused("cannot reach any other node"));
   await leave(charlie, "alpha", "--force --keep-files");
   mend();
   await alpha.must("node delete charlie");

@@ -68,7 +68,7 @@ it("gives a node with edited nodes and quorum, and no state, no majority, and lo
 it("loads a file on a node that is cut off, and gives it to the others afterwards", async () => {
   const { cluster, alpha, charlie, healthy, allHave } = await joined(3);
   const text = textOf(set(charlie, { timings: { deadtime: "8s" } }));
-  expect(await ask(charlie, "apply --local")).toMatchObject(failed("hears all its peers"));
+  expect(await ask(charlie, "apply --local")).toMatchObject(failed("reaches all its peers"));
   const mend = isolate(charlie);
   await cluster.pass(20_000);
   await charlie.must("apply --local");

@@ -132,7 +132,7 @@ it("heartbeat's commands move groups and edit nodes", async () => {
 it("stop names the new owner; a request can be refused or time out; a second signal ends a daemon at once", async () => {
   const cluster = await startedWith(HEARTBEAT_FILES);
   const { alpha, bravo } = cluster;
-  expect(await alpha.must("stop")).toBe(`${ADDRESS}/24/eth0:0 runs on bravo; alpha has stopped\n`);
+  expect(await alpha.must("stop")).toBe(`${ADDRESS}/24/eth0:0 runs on bravo. alpha has stopped.\n`);
   expect(await bravo.systole("standby")).toMatchObject(refusal(/^systole standby: /m));
   bravo.process("nginx")?.handlers.on("SIGTERM", () => undefined);
   expect(await bravo.systole("restart nginx --timeout 1")).toMatchObject({ code: 124 });

@@ -99,3 +99,29 @@ it("a group moves on, once to each node, when its node has stopped and peers do 
   await untilProblems(cluster, []);
   await charlie.must("move web bravo");
 });
+
+it("doctor finds a standby node whose firewall blocks the port, unless the active node's does too", async () => {
+  const cluster = await joinedWith(3);
+  const { alpha, bravo, lan } = cluster;
+  for (const machine of cluster.machines) listenOn(machine, [80]);
+  await alpha.must("restart nginx");
+  await cluster.pass(30_000);
+  const findings = async (): Promise<unknown> =>
+    JSON.parse((await bravo.systole("doctor --json")).out).findings;
+  expect(await findings()).toEqual([]);
+
+  const open = lan.drop((_from, to, port) => to === "charlie" && port === "tcp/80");
+  expect(await findings()).toMatchObject([{ name: "port-blocked", node: "charlie", about: ["web"] }]);
+  expect(await alpha.systole("doctor")).toMatchObject({ code: 190, out: saying("ufw allow 80/tcp") });
+  await alpha.must("update --nodes bravo -- true");
+  open();
+
+  // The warm standby is reported once, whether or not the status has noticed it.
+  const reopen = lan.drop((_from, to, port) => to === "bravo" && port === "tcp/80");
+  await untilProblems(cluster, ["warm-unreachable"]);
+  expect(await findings()).toMatchObject([{ name: "warm-unreachable" }]);
+  reopen();
+
+  lan.drop((_from, _to, port) => port === "tcp/80");
+  expect(await findings()).not.toContainEqual(expect.objectContaining({ name: "port-blocked" }));
+});

@@ -26,7 +26,7 @@ it("removes nothing while a daemon runs, even if it does not answer", async () =
   alpha.card.add({ ...ON_ETH0, address: "10.0.0.1", owner: "systole" });
   alpha.daemon?.signal("SIGSTOP");
   await expect(alpha.must("reap")).rejects.toThrow(
-    /108:\n.*no address was removed, because a daemon runs at /,
+    /108:\n.*no virtual IP was removed, because a daemon runs at /,
   );
   expect(alpha.card.has("10.0.0.1")).toBe(true);
 });

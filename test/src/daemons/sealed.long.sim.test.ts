@@ -39,7 +39,7 @@ async function sealed() {
   await exchangeKeys(all);
   expect(await setMode(alpha, "permissive")).toMatchObject({
     code: 1,
-    err: saying("bravo does not answer sealed frames; copy this node"),
+    err: saying("bravo does not answer encrypted packets; copy this node"),
   });
   expect(await marksOf(alpha)).toBe("###\n");
   for (const mode of ["receive-only", "permissive", "enforce"]) {

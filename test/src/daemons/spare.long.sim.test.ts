@@ -141,7 +141,7 @@ it("does not copy a reinstalled file, or an edit that has stopped the service", 
     `${began} install nginx:all <none> 1\n${stamp()} status installed nginx:all 1\n`,
   );
   await cluster.pass(10_000);
-  expect(await problems(alpha)).toContain(`a package has installed ${SITE} anew`);
+  expect(await problems(alpha)).toContain(`a package has reinstalled ${SITE}`);
   alpha.write(SITE, "fault=refuses");
   alpha.process("nginx")?.signal("SIGKILL");
   await cluster.pass(20_000);

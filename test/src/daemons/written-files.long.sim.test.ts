@@ -108,7 +108,7 @@ it("a node is added with its address, and is stopped before it is deleted", asyn
   expect(await alpha.systole("node add delta")).toMatchObject(refusal("`systole node add delta=ADDRESS`"));
   expect(await alpha.must("node add Delta=192.0.2.9")).toContain(`copy ${YAML} and the key to the new node`);
   await cluster.until(() => expect(bravo.read(YAML)).toMatch(/delta:[\s{]+address: 192.0.2.9/));
-  expect(await alpha.systole("node delete charlie --yes")).toMatchObject(refusal("not heard (delta)"));
+  expect(await alpha.systole("node delete charlie --yes")).toMatchObject(refusal("unreachable (delta)"));
   expect(cluster.events("daemon.stopped")).toEqual([]);
   for (const name of ["delta", "charlie"]) await alpha.must(`node delete ${name} --yes`);
   await cluster.until(() => !charlie.daemon && !/charlie|delta/.test(bravo.files.text(YAML)));

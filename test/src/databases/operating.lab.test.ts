@@ -70,7 +70,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
       `the commits of ${primary().name} would wait for a standby`,
     );
     await native.until("the outage", async () => (await systole("status")).includes("acknowledges no write"));
-    expect((await result("node", "standby", primary().name)).reason).toContain("no standby can take db over");
+    expect((await result("node", "standby", primary().name)).reason).toContain("no replica can take db over");
     for (const name of THREE) await systole("node", "online", name);
     await native.whole();
   });
@@ -220,7 +220,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
       const servers = () => native.lab.nodes.map((machine) => native.serverOf(machine)[0]);
       const [before, included] = [servers(), `${native.data}.conf`];
       await sh(first, `echo shared_buffers = 24MB > ${included}; echo "include '${included}'" >> ${file}`);
-      expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*not on all standbys/);
+      expect((await result("restart", "db")).reason).toMatch(/^nothing was changed.*not on all replicas/);
       expect(servers()).toEqual(before);
       await sh(first, `sed -i '$s/.*/shared_buffers = 24MB/' ${file}; rm ${included}`);
       await systole("restart", "db");
@@ -304,7 +304,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
 
   it("copies a standby anew, and records the operator", { ...LONG, tags: "soak" }, async () => {
     const name = standby();
-    expect((await result("recopy", "db", primary().name)).reason).toContain("has the primary");
+    expect((await result("recopy", "db", primary().name)).reason).toContain("is the primary");
     expect(await result("recopy", "postgresql", name)).toMatchObject({ ok: true, changed: true });
     expect(await systole("events")).toContain(`(root): recopy postgresql ${name}`);
     await native.whole();
@@ -351,7 +351,7 @@ describeInLab("operating PostgreSQL on one node, and on two without a witness", 
     await systole("move", "db", "bravo");
     await native.whole();
     expect((await result("promote", "db", "alpha", "--accept-loss")).reason).toContain(
-      "bravo has the primary",
+      "bravo is the primary",
     );
     await native.lab.inject({ kind: "power-off", node: "bravo" });
     await native.until("the outage", async () => (await systole("status")).includes("! db has no primary"));

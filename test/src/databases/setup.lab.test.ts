@@ -96,7 +96,7 @@ describeInLab("PostgreSQL in two commands", () => {
       );
       expect(await local(bravo, "table rows")).toBe("alpha");
       await answers(lab, STANDBY, "select pg_is_in_recovery()", "t");
-      expect(await join(lab, "charlie")).toMatch(/^0: .*follows the primary.*takes over by itself/);
+      expect(await join(lab, "charlie")).toMatch(/^0: .*follows the primary.*takes over automatically/);
       await streams(lab, "bravo charlie");
       for (const machine of lab.nodes) {
         const sockets = await sh(machine, "ss -Hltn4 sport = :5432 | grep -o '[0-9.]*:5432' | sort");
@@ -113,7 +113,7 @@ describeInLab("PostgreSQL in two commands", () => {
         );
       await sh(alpha, `sed -i '$d' ${CONFIGURATION}/postgresql.conf`);
 
-      expect(await said(lab, "charlie", "leave")).toMatch(/^0: .*keeps a copy.*has left/);
+      expect(await said(lab, "charlie", "leave")).toMatch(/^0: .*still holds the database.*has left/);
       expect(charlie.has(`${CONFIGURATION}/postgresql.conf`)).toBe(false);
       await lab.until("charlie to be deleted", async () => (await lab.status("alpha"))?.nodes.length === 2);
       await lab.until(
@@ -180,7 +180,7 @@ describeInLab("PostgreSQL in two commands", () => {
         alpha,
         "nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c udp dport 694 drop'",
       );
-      expect(await join(lab, "bravo", "--replace-data")).toMatch(/^1: .*do not hear each other/);
+      expect(await join(lab, "bravo", "--replace-data")).toMatch(/^1: .*cannot reach each other/);
       await sh(alpha, "nft delete table inet t");
       expect(await local(bravo, "select pg_postmaster_start_time()")).toBe(started);
       expect(await filesOf(bravo)).toBe(before[1]);

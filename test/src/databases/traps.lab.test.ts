@@ -261,7 +261,7 @@ describeInLab("PostgreSQL", () => {
         for (let round = 0; round < 4; round += 1) await writeLog(native.primary() as Machine, 8);
         await native.lab.power.switchOn(former.name);
         await expectWhole();
-        expect(former.logTail(200)).toMatch(/rewind-failed .*does not have the log that it needs/);
+        expect(former.logTail(200)).toMatch(/rewind-failed .*does not have the WAL that it needs/);
       },
     );
 

@@ -125,7 +125,7 @@ describeInLab("two nodes without a quorum", () => {
   it("refuse a witness while a file has changes that were not applied", async () => {
     expect(await addWitness("bravo")).toMatchObject({
       ...REFUSED,
-      reason: expect.stringContaining("alpha: its files have changes"),
+      reason: expect.stringContaining("alpha: it has unapplied changes"),
     });
     lab.node("alpha").write([{ path: YAML_FILE, text: BEFORE }]);
   });

@@ -75,7 +75,7 @@ systemctl reload haproxy`);
     expect([code, stdout + stderr]).toEqual([1, expect.stringContaining("files-not-loaded")]);
     await expect
       .poll(async () => (await bravo.run("systole doctor")).stdout, PATIENCE)
-      .not.toContain("older files");
+      .not.toContain("has not loaded");
   });
 
   it("breaks no promise in simulated lives", async () => {

@@ -55,7 +55,7 @@ export const commands: Commands = (program, terminal, machine) => {
         .default(DEFAULT_STEP_SECONDS)
         .argParser((text) => parseSeconds(text, MAX_STEP_SECONDS)),
     )
-    .option("--promote", "start it as one of several copies, and also promote and demote it")
+    .option("--promote", "start it as one of several instances, and also promote and demote it")
     .option("--contract", "also run every contract test of the SDK for agents")
     .option("--json", "print JSON")
     .action(async (name: string, parameters: readonly string[], options: TestAgentOptions) => {

@@ -10,7 +10,7 @@ Exit codes: 0 nothing to do · 2 something to do · 6 the file has errors · 1 r
 `;
 
 const OVERWRITE =
-  "use this file although it takes back what others have applied since it was written, and replace secret files that differ on other nodes";
+  "use this file even if it reverts changes that others have applied since, and replace secret files that differ on other nodes";
 
 export const commands: Commands = (program, terminal, machine) => {
   program
@@ -32,13 +32,13 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--no-undo", "keep the change even if a group that was served is not served with it")
     .option(
       "--force",
-      "go on although the file has no groups, a changed group is being moved, a node does not answer at its new address, the only transport gets other settings, or deadtime is too short for a new daemon to adopt the groups",
+      "continue even if the file has no groups, a changed group is being moved, a node does not answer at its new address, the only transport gets other settings, or deadtime is too short for a new daemon to adopt the groups",
     )
     .option(
       "--local",
       "load the file on this node alone, because it cannot reach its peers or the daemons are stopped",
     )
-    .option("-y, --yes", "do not ask")
+    .option("-y, --yes", "ask no questions")
     .addOption(haDir("with --local: directory of the configuration files"))
     .addOption(ownName())
     .addOption(runDir())

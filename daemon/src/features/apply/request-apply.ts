@@ -125,7 +125,7 @@ export async function applyEdit(
 }
 
 export const editedText = (paths: readonly string[]): string =>
-  `${paths.join(", ")} has errors, or edits that were not applied; \`systole plan\` shows them: apply or undo them first`;
+  `${paths.join(", ")} has errors, or edits that were not applied; \`systole plan\` shows them. Apply or undo them first`;
 
 /** Throws `StepFailure` if the node accepts no configuration from others. */
 export async function expectInUse(machine: Machine, runDir: string): Promise<InUse> {

@@ -187,12 +187,12 @@ async function expectAnswer(
 
 async function outcomeOf(machine: Machine, name: string, { runDir, timeout }: AddOptions): Promise<Answer> {
   const why = await untilVoting(machine, runDir, timeout * 1000, ({ agreement, nodes, stable }) => {
-    if (!nodes.some((node) => node.name === name && node.state === "active")) return "it is not heard";
+    if (!nodes.some((node) => node.name === name && node.state === "active")) return "it is unreachable";
     if (stable && agreement?.voters.includes(name) === true) return undefined;
     return agreement?.why ?? "the cluster is not at rest";
   });
   if (why === undefined)
     return { ok: true, reason: `${name} votes now; keep its folder secret, or delete it` };
-  const reason = `${name} is in the configuration, but does not vote yet: ${why}; see \`systole status\`, or run ${advised`systole node delete ${name}`}`;
+  const reason = `${name} is in the configuration, but does not vote yet (${why}); see \`systole status\`, or run ${advised`systole node delete ${name}`}`;
   return { ok: false, reason, mayStillHappen: true };
 }

@@ -36,7 +36,7 @@ describe("systole check", () => {
 10.10.180.220/24/eth0:0  native:ipaddr
 nginx                    native:nginx
 
-GROUP                    A PLANNED MOVE
+GROUP                    SWITCHOVER
 10.10.180.220/24/eth0:0  keeps connections
 
 The configuration in /etc/ha.d is good: 0 errors, 0 warnings.
@@ -45,11 +45,11 @@ The configuration in /etc/ha.d is good: 0 errors, 0 warnings.
   });
 
   it.each([
-    ["10.0.0.1 lsb:shop", "", "cuts the connections that need lsb:shop, which must stop first; if it may"],
-    ["lsb:shop 10.0.0.1", "", "cuts all connections, because lsb:shop must stop first"],
+    ["10.0.0.1 lsb:shop", "", "drops the connections that need lsb:shop, which must stop first; if it may"],
+    ["lsb:shop 10.0.0.1", "", "drops all connections, because lsb:shop must stop first"],
     ["10.0.0.1 lsb:shop", '"lsb:shop": { handover: true }', "keeps connections"],
     ["10.0.0.1 nginx", "nginx: { handover: false }", "set `handover: true` for it"],
-    ["heartbeat:IPaddr::10.0.0.1", "", "only Systole's own agent hands an address over"],
+    ["heartbeat:IPaddr::10.0.0.1", "", "only the built-in agent can hand over a virtual IP"],
     ["drbddisk", "drbddisk: { handover: true }", "error: drbddisk must never run on two nodes"],
     ["nginx", "nginx: { monitor: { http: localhost } }", "write an http or https URL"],
     ["nginx", "nginx: { monitor: { tcp: 80 } }", "write a host and a port"],

@@ -40,7 +40,7 @@ function riskWarnings({ model, resourcePlaces, resourcesPath }: LoadedConfig): r
     problems.warning(
       resourcePlaces.get(about[0] ?? "") ?? WHOLE_FILE,
       name === "resource-unfenced" ? "resource.unfenced" : "resource.unguarded",
-      `${text}: ${matters}; ${advice}`,
+      `${text} ${matters} ${advice}`,
     );
   return problems.found;
 }
@@ -65,7 +65,7 @@ async function movesOf(
 
 function moveTable(moves: readonly PlannedMove[], output: Output): string {
   const rows = moves.map(({ group, note }) => ({ cells: [group, note] }));
-  return rows.length === 0 ? "" : `${wideTable(["GROUP", "A PLANNED MOVE"], rows, output)}\n`;
+  return rows.length === 0 ? "" : `${wideTable(["GROUP", "SWITCHOVER"], rows, output)}\n`;
 }
 
 /** Resolves to the exit code: 0 without errors, even with warnings; 6 with errors. */

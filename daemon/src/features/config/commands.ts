@@ -13,10 +13,10 @@ Examples:
   systole config explain preset             show the presets, with their times and reasons
   systole config show                       show the values in effect, and where each comes from
   systole config history                    list the changes, with their authors and times
-  systole config rollback                   take the last change back, on every node
+  systole config rollback                   revert the last change on every node
 `;
 
-const CHANGE = "as `systole config history` names it; the last one unless given";
+const CHANGE = "as `systole config history` lists it; default: the last one";
 
 const keyCommands: Commands = (config, terminal, machine) => {
   const withPluginKeys = async (haDirectory: string): Promise<Installation> => {
@@ -56,7 +56,7 @@ const keyCommands: Commands = (config, terminal, machine) => {
 export const commands: Commands = (program, terminal, machine) => {
   const config = program
     .command("config")
-    .description("explain keys of systole.yaml, show their values and their history, and take changes back")
+    .description("explain keys of systole.yaml, show their values and their history, and revert changes")
     .helpCommand(false)
     .addHelpText("after", CONFIG_HELP);
   keyCommands(config, terminal, machine);
@@ -86,11 +86,11 @@ export const commands: Commands = (program, terminal, machine) => {
     .action(async (id: string | undefined, options: HistoryOptions) =>
       (await import("./history.js")).diff(machine, id, options, terminal),
     );
-  addOperation(config, "rollback", "take a change and all later ones back, on every node")
+  addOperation(config, "rollback", "revert a change and all later ones on every node")
     .argument("[change]", CHANGE)
     .option(
       "--force",
-      "go on although a secret file is gone, or deadtime is too short for a new daemon to adopt the groups",
+      "continue even if a secret file is gone, or deadtime is too short for a new daemon to adopt the groups",
     )
     .action(async (id: string | undefined, options: RollbackOptions) =>
       (await import("./rollback.js")).rollback(machine, id, options, terminal),

@@ -37,7 +37,7 @@ describe("a resource that cannot run safely is disabled, and so are the resource
     ],
     ["group g a meta is-managed=false\ncolocation x -inf: b g", "b c", "g: it is unmanaged"],
     ["property maintenance-mode=true", "", "a: the cluster is in maintenance-mode"],
-    ["clone k a meta clone-max=0\norder x inf: k b", "c", "k: its clone has no copies"],
+    ["clone k a meta clone-max=0\norder x inf: k b", "c", "k: its clone has no instances"],
     [
       "location x a rule -inf: date lt 2030-01-01\nlocation y b rule 10: date lt 2030-01-01",
       "b c",

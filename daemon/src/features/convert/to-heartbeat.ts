@@ -171,7 +171,7 @@ function resourceWords(
       );
     if (/[\s#\\]/.test(word))
       notes.push(
-        `"${word}" contains a blank, \`#\` or a backslash, which haresources does not allow; write a script in resource.d instead`,
+        `"${word}" contains a space, \`#\` or a backslash, which haresources does not allow; write a script in resource.d instead`,
       );
   }
   return words;
@@ -260,7 +260,7 @@ function lines(all: readonly string[]): string {
 function refusePlacement({ settings, place }: SystoleSettings, problems: Problems): void {
   const needs = placementNeeds(settings).filter(([key]) => key !== "nodes");
   for (const path of needs) {
-    const message = `\`${dotted(path)}\` cannot be converted: haresources has one home for each group and one auto_failback for all; delete this key to convert the rest`;
+    const message = `\`${dotted(path)}\` cannot be converted, because haresources has one home for each group and one auto_failback for all; delete this key to convert the rest`;
     problems.error(place(...path), "yaml.needs-placement", message);
   }
 }

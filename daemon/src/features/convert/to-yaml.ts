@@ -192,7 +192,7 @@ function remaining({ haCf, authKeys, groups, systoleYaml }: ThreeFiles, notes: s
   if (signer?.method === "crc") {
     document.setIn(["security", "insecure"], true);
     notes.push(
-      "crc signs frames, and anybody can forge it; change to sha1, then delete `security.insecure`, which allows crc",
+      "crc signs packets, and anybody can forge it; change to sha1, then delete `security.insecure`, which allows crc",
     );
   }
   const text = rewritten(normalized(systoleYaml), document.toJS());

@@ -80,9 +80,9 @@ function ofVersions(examinations: readonly Examination[]): readonly Finding[] {
     const alike = groupBy(having, ({ versions }) => versions[program]);
     if (alike.size < 2) return [];
     const list = [...alike].map(
-      ([version, those]) => `${version} on ${those.map(({ node }) => node).join(", ")}`,
+      ([version, those]) => `${version} on ${those.map(({ node }) => node).join(" and ")}`,
     );
-    return [newFinding("versions-differ", [program], { program, versions: list.join("; ") })];
+    return [newFinding("versions-differ", [program], { program, versions: list.join(", ") })];
   });
 }
 

@@ -8,6 +8,6 @@ export type Finding = Alert & Pick<Found, "matters" | "advice">;
 
 /** The defaults are for the alerts of a daemon of another version. */
 export function findingOf(alert: Alert): Finding {
-  const { matters = "the next fault may cause an outage" } = declarationOf(alert);
-  return { ...alert, matters, advice: alert.advice ?? "`systole status` shows more" };
+  const { matters = "The next fault may cause an outage." } = declarationOf(alert);
+  return { ...alert, matters, advice: alert.advice ?? "Run `systole status` for details." };
 }

@@ -104,19 +104,20 @@ describe("systole doctor", () => {
     const parts = { wallMs: Date.parse(day) };
     const { exitCode, out } = await examined(parts);
     expect(exitCode).toBe(0);
+    const checklist = ["witness-missing", "alerts-missing", "health-check-missing"].map((name) => ({ name }));
     expect(JSON.parse(out)).toMatchObject({
-      warnings: warns ? [{ name: "runtime-unsupported", node: "master" }] : [],
+      warnings: [...checklist, ...(warns ? [{ name: "runtime-unsupported", node: "master" }] : [])],
     });
     expect((await examined(parts, false)).out.includes(runtime)).toBe(warns);
   });
 
   it("shows each problem with its consequence and its remedy", async () => {
     const { out } = await examined({ isSynchronised: false }, false);
-    expect(out).toContain("2 problems for the next failover; examined: master\n\nOn master\n");
-    expect(out).toContain(`  ! no time server sets the clock of this machine
-    the journals of the nodes do not fit together afterwards, and certificates
-    may count as expired
-    → start a time service, such as chrony or systemd-timesyncd
+    expect(out).toContain("2 problems found for the next failover. Examined master.\n\nOn master\n");
+    expect(out).toContain(`  ! The clock of this machine is not synchronised with a time server.
+    The event logs of the nodes will not line up, and certificates may count as
+    expired.
+    → Start a time service, such as chrony or systemd-timesyncd.
 `);
   });
 
@@ -164,7 +165,7 @@ export default { kind: "systole.plugin", sdk: "1.0.0", name: "checks", runtimes:
       { name: "check-failed", about: ["odd"] },
       {
         name: "check-failed",
-        text: "the check hangs of the plugin checks has failed: it did not answer within 5 s",
+        text: "The check hangs of the plugin checks could not be completed. Reason: it did not answer within 5 s.",
       },
     ]);
   }, 30_000);
@@ -192,7 +193,7 @@ export default { kind: "systole.plugin", sdk: "1.0.0", name: "checks", runtimes:
     expect(findings.map(({ name, text }) => [name, text])).toEqual([
       [
         "disk-nearly-full",
-        `the disk for the state and the journal and the log of this node has only 10 MiB left (${files.path})`,
+        `The disk for the state and the event log and the log of this node has only 10 MiB free (${files.path}).`,
       ],
     ]);
   });
@@ -220,7 +221,7 @@ describe("a fence device", () => {
     fencing.history = () => [record, { ...record, ok: false, steps }];
     const { findings } = await examined();
     expect(findings.map(({ text }) => text)).toEqual([
-      "the fence device rack failed at its last use on 2026-01-02: wrong password",
+      "The fence device rack failed when it was last used, on 2026-01-02. Reason: wrong password.",
     ]);
   });
 });
@@ -258,7 +259,9 @@ describe("the configuration", () => {
       expect(unfit).toEqual([
         expect.objectContaining({
           name: "resource-unfit",
-          text: expect.stringMatching(/^nginx::\/no\/such\.conf cannot run on this node: /) as string,
+          text: expect.stringMatching(
+            /^nginx::\/no\/such\.conf cannot run on this node\. Reason: /,
+          ) as string,
         }),
       ]);
     },
@@ -288,8 +291,8 @@ it("compares nodes: versions, clocks beyond the time of a call, and each alert i
     compareNodes(nodes, slowCall, unanswered).map(({ node = "all", text }) => `${node}: ${text}`),
   ).toEqual([
     "all: maintenance",
-    "all: charlie was not examined: the node runs heartbeat",
-    "all: nginx has different versions: 1.22 on alpha; 1.24 on bravo",
+    "all: charlie was not examined. Reason: the node runs heartbeat.",
+    "all: The nodes run different versions of nginx (1.22 on alpha, 1.24 on bravo).",
     "alpha: link-dead",
     "bravo: link-dead",
   ]);

@@ -1,5 +1,6 @@
 // `systole doctor`: shows what will go wrong at the next failover, why that matters, and what to do about it, before a node fails.
 import { SystoleError } from "@systole/core/errors";
+import { groupBy } from "../../kit/group-by.js";
 import type { Machine } from "../../kit/machine.js";
 import { expectSupported } from "../../kit/supported.js";
 import type { OneNode } from "../../kit/options.js";
@@ -27,6 +28,7 @@ import { SUBPROCESS_TIMEOUT_MS, type NodeDirectories } from "../../node/peers/no
 import { newFinding } from "../../node/problems/problems.js";
 import { checkCode } from "../../node/status/alerts.js";
 import { riskSentences, risksIn } from "../../node/status/forecast.js";
+import { blockedPorts, portFindings } from "./blocked-ports.js";
 import { clockOffsets, compareNodes, fileFindings } from "./compare-nodes.js";
 import type { Finding } from "./daemon-findings.js";
 import { Examination, examineNode } from "./examine-node.js";
@@ -76,9 +78,19 @@ export async function clusterFindings(machine: Machine, options: DoctorOptions):
   const all = status.nodes.filter(({ kind }) => kind === "normal").map(({ name }) => name);
   const nodes = only === undefined && machine.process.uid === 0 ? all : [only ?? status.node];
   const clocks = only === undefined ? await unlessDaemonIsDown(clockOffsets(machine, runDir)) : [];
-  const asked = await unlessDaemonIsDown(
-    askNodes(machine, runDir, "doctor", { part: "examination" }, { nodes, timeoutMs: SUBPROCESS_TIMEOUT_MS }),
-  );
+  // A blocked port takes the whole time limit of a probe, so the probes run during the examinations.
+  const [blocked, asked] = await Promise.all([
+    unlessDaemonIsDown(blockedPorts(machine, runDir, status)),
+    unlessDaemonIsDown(
+      askNodes(
+        machine,
+        runDir,
+        "doctor",
+        { part: "examination" },
+        { nodes, timeoutMs: SUBPROCESS_TIMEOUT_MS },
+      ),
+    ),
+  ]);
   const answers = await Promise.all(
     nodes.map(async (node, at): Promise<NodeAnswer<Examination>> => {
       const answer = checked(asked?.[at] ?? { node, ...NOT_ASKED }, Examination);
@@ -97,8 +109,10 @@ export async function clusterFindings(machine: Machine, options: DoctorOptions):
     examined.length > 1
       ? ((await (await loadSync(machine))?.differingFiles(machine, runDir, options.compare)) ?? [])
       : [];
+  const compared = compareNodes(examinations, clocks ?? [], unanswered);
   const findings = [
-    ...compareNodes(examinations, clocks ?? [], unanswered),
+    ...compared,
+    ...portFindings(blocked ?? [], status, compared).filter(({ node }) => nodes.includes(node)),
     ...files.flatMap((one) => fileFindings(one, examined)),
   ];
   return {
@@ -111,6 +125,8 @@ export async function clusterFindings(machine: Machine, options: DoctorOptions):
       ...riskSentences(risksIn(status.forecast))
         .filter(({ text }) => !findings.some((one) => one.text === text))
         .map(({ groups, text }) => newFinding("single-point-of-failure", groups, { reason: text })),
+      // The nodes share one configuration, so the first one speaks for all.
+      ...(examinations.find(({ checklist }) => checklist)?.checklist ?? []),
       ...remarksIn(examinations),
       ...examinations.flatMap(({ node, untried = [] }) =>
         untried.map((resource) => ({ ...newFinding("files-untried", [resource], { resource }), node })),
@@ -156,7 +172,7 @@ export function findingsText(
 ): string {
   const room = { output, textColumns: widthOf(output) };
   const distinct = withTheirNodes(findings);
-  const count = ["no problem", "one problem"][distinct.length] ?? `${distinct.length} problems`;
+  const count = ["No problems", "One problem"][distinct.length] ?? `${distinct.length} problems`;
   const linesOf = ({ level, text, matters, advice }: Finding): readonly string[] => [
     ...sentenceLines({ text, indent: "  ", mark: "! ", style: level === "outage" ? "red" : "yellow" }, room),
     ...sentenceLines({ text: matters, indent: "    " }, room),
@@ -169,13 +185,13 @@ export function findingsText(
     return lines.length === 0 ? [] : ["", paint(output, "bold", heading), ...lines];
   });
   const head = sentenceLines(
-    { text: `${count} for the next failover; examined: ${examined.join(", ")}`, indent: "" },
+    { text: `${count} found for the next failover. Examined ${examined.join(", ")}.`, indent: "" },
     room,
   );
-  const warned = withTheirNodes(warnings).flatMap((one) => [
+  const warned = [...groupBy(withTheirNodes(warnings), ({ nodes }) => nodes)].flatMap(([nodes, those]) => [
     "",
-    paint(output, "bold", `Warning for ${sanitize(one.nodes) || "the cluster"}`),
-    ...linesOf(one),
+    paint(output, "bold", `Warning${those.length > 1 ? "s" : ""} for ${sanitize(nodes) || "the cluster"}`),
+    ...those.flatMap(linesOf),
   ]);
   return `${[...head, ...sections, ...warned].join("\n")}\n`;
 }

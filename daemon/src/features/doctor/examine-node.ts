@@ -19,6 +19,7 @@ import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { alertsIn } from "../../node/status/alerts.js";
 import { replicationOf } from "../../node/status/replication.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
+import { checklistWarnings } from "./checklist.js";
 import { findingOf, type Finding } from "./daemon-findings.js";
 import {
   clockFindings,
@@ -30,16 +31,20 @@ import {
 import { offered } from "../../kit/plugins.js";
 import { NodeChecks } from "../../node/ports.js";
 
+const Findings = v.array(
+  v.object({
+    ...PeerAlert.entries,
+    matters: v.string(),
+    advice: v.string(),
+    forMs: v.optional(v.number()),
+  }),
+);
+
 export const Examination = v.object({
   node: v.string(),
-  findings: v.array(
-    v.object({
-      ...PeerAlert.entries,
-      matters: v.string(),
-      advice: v.string(),
-      forMs: v.optional(v.number()),
-    }),
-  ),
+  findings: Findings,
+  /** The warnings of the checklist for production, which are about the whole cluster. */
+  checklist: v.optional(Findings),
   /** Those of the agents of replicated resources. */
   remarks: v.optional(v.array(v.string())),
   /** Resources with the warning `files-untried`. */
@@ -118,6 +123,7 @@ export async function examineNode(
   return {
     node: status.node,
     findings,
+    checklist: [...(await checklistWarnings(machine, loaded, findings))],
     remarks: remarks.map(({ message }) => message),
     untried:
       isRoot && !findings.some((one) => isProblem(one, "configuration-errors"))
@@ -137,7 +143,7 @@ async function findingsOf(clock: Clock, { name, plugin, check }: NamedCheck): Pr
       { limitMs },
     );
     if (answer === undefined) throw new Error(`it did not answer within ${limitMs / 1000} s`);
-    return v.parse(Examination.entries.findings, answer.found);
+    return v.parse(Findings, answer.found);
   } catch (error) {
     const called = plugin === undefined ? name : `${name} of the plugin ${plugin}`;
     return [newFinding("check-failed", [name], { check: called, reason: errorText(error) })];

@@ -140,7 +140,7 @@ export async function spaceFindings(
   const logs = [logging.logFile, logging.debugFile].filter((path) => path !== undefined);
   const places = [
     { holds: "state", path: stateDirectory },
-    { holds: "journal", path: journalDirectory(stateDirectory) },
+    { holds: "event log", path: journalDirectory(stateDirectory) },
     ...logs.map((path) => ({ holds: "log", path: dirname(path) })),
   ];
   const disks = new Map<number, Space & { readonly holds: Set<string>; readonly path: string }>();

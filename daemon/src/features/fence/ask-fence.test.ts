@@ -41,7 +41,7 @@ describe("systole fence list", () => {
 
   it("explains the risk without a device", async () => {
     desk.devices = () => Promise.resolve([]);
-    expect((await fence("list")).out).toContain("a silent node is taken over unfenced");
+    expect((await fence("list")).out).toContain("an unreachable node are taken over without fencing");
   });
 });
 

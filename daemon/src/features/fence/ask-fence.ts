@@ -96,7 +96,8 @@ function fenceTable(document: FenceDocument, output: Output): string {
 }
 
 function listTable({ devices, nodes, action }: FenceDocumentOf<"list">, output: Output): string {
-  if (devices.length === 0) return "There is no fence device: a silent node is taken over unfenced.\n";
+  if (devices.length === 0)
+    return "There is no fence device, so the groups of an unreachable node are taken over without fencing.\n";
   const rows = devices.map(({ name, nodes: known, problem }) => {
     const said =
       problem === undefined ? known.join(", ") || "no node" : paint(output, "red", sanitize(problem));
@@ -135,7 +136,8 @@ function statusTable({ cases, questions }: FenceDocumentOf<"status">, output: Ou
 
 function testTable({ node, ok, devices }: FenceDocumentOf<"test">, output: Output): string {
   const rows = devices.map(({ device, level, lists, status, problem }) => {
-    const said = problem?.replace(/^it /, "") ?? (lists ? `knows it, status ${status}` : "does not know it");
+    const known = lists ? `knows it, status ${status}` : "does not know it";
+    const said = problem === undefined ? known : `failed (${problem})`;
     const row = wrappedText(`level ${level}: ${device} ${said}`, "  ");
     return problem === undefined ? row : paint(output, "red", row);
   });

@@ -39,7 +39,7 @@ export async function deviceFindings(machine: Machine, runDirectory: string): Pr
   if (list.ok && list.fence?.kind === "list" && history.ok && history.fence?.kind === "history")
     return fenceFindings(list.fence, history.fence);
   const reason = list.reason ?? history.reason ?? "the daemon sent an empty answer";
-  const advice = "run `systole fence list` on this node";
+  const advice = "Run `systole fence list` on this node.";
   const finding = newFinding("fence-device-silent", [], { device: "", node: "", reason, advice });
-  return [{ ...finding, text: `the fence devices were not checked: ${reason}` }];
+  return [{ ...finding, text: `The fence devices were not checked. Reason: ${reason}.` }];
 }

@@ -8,7 +8,7 @@ import type { Proposal } from "../../node/plugins/lone-setup.js";
 import type { CloudAnswer } from "./cloud.js";
 
 export const NOT_EVERYWHERE =
-  "--everywhere needs a --service, and not one that Systole replicates, which has a copy on each node anyway";
+  "--everywhere needs a --service, and not one that Systole replicates, which has a replica on each node anyway";
 
 export interface NodeAnswer {
   readonly name: string;
@@ -117,11 +117,11 @@ export function judgeTogether(answers: Answers): string | undefined {
   if (new Set(names).size < names.length) return "two nodes have the same name; give each its own";
   if (new Set(addresses).size < addresses.length) return "two nodes have the same address; give each its own";
   if (watchdog && nodes.length === 2)
-    return "--watchdog needs a third vote, or both sides of a cut would count the other as fenced; name three nodes, or leave it out and add a witness or a shared disk later (docs/watchdog.md)";
+    return "--watchdog needs a third vote, or each side of a network partition would count the other as fenced; list three nodes, or leave it out and add a witness or a shared disk later (docs/watchdog.md)";
   const own = held
     .map((address) => address.split("/")[0] ?? "")
     .find((address) => addresses.includes(address));
   return own === undefined
     ? undefined
-    : `${own} is already the address of a node; the cluster's address must be another one, because it moves between the nodes`;
+    : `${own} is already the address of a node; choose another one for the virtual IP, because it moves between the nodes`;
 }

@@ -16,7 +16,7 @@ const CLOUDS: readonly (readonly [RegExp, string, string])[] = [
   [
     /^OpenStack (?:Nova|Compute)$/m,
     "OpenStack",
-    "add the address to `allowed_address_pairs` of the port of each node",
+    "add the virtual IP to `allowed_address_pairs` of the port of each node",
   ],
   [/^DigitalOcean$/m, "DigitalOcean", BALANCER],
 ];
@@ -29,6 +29,6 @@ export function cloudHint(files: Files, directory: string = DMI): string | undef
   const [, name, remedy] = CLOUDS.find(([pattern]) => pattern.test(said)) ?? [];
   return (
     name &&
-    `This machine is in ${name}, whose network does not let an address move by itself. So that clients reach it, ${remedy} (docs/guides/clouds.md).`
+    `This machine is in ${name}, whose network does not let a virtual IP move by itself. So that clients reach it, ${remedy} (docs/guides/clouds.md).`
   );
 }

@@ -59,7 +59,7 @@ export async function examineCloud(
     const holder = (await proposed.holderOf(address, node, signal)) ?? node;
     if (holder !== node && options.force !== true)
       throw new Error(
-        `${address} is assigned to ${holder}; correct the address, or take it from there with --force`,
+        `${address} is assigned to ${holder}; correct the virtual IP, or take it from there with --force`,
       );
   }
   const files = Object.keys(secrets).map((key) => [
@@ -98,10 +98,10 @@ export function cloudLines({ name, settings, fences }: CloudAnswer): {
   readonly plugin: string;
   readonly keys: string;
 } {
-  const fence = `fence: [${name}] # a silent node is switched off before another takes over\n`;
+  const fence = `fence: [${name}] # an unreachable node is powered off before another takes over\n`;
   return {
     plugin: `  - ${inline({ use: `cloud-${name}`, ...(Object.keys(settings).length > 0 && { with: settings }) })}\n`,
-    keys: `addresses: { cloud: ${name} } # its API moves the addresses\n${fences ? fence : ""}`,
+    keys: `addresses: { cloud: ${name} } # its API moves the virtual IPs\n${fences ? fence : ""}`,
   };
 }
 

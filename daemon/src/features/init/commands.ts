@@ -7,7 +7,7 @@ Without --node, this machine becomes a running cluster, and the command prints t
   systole init --address 192.0.2.10 --service nginx
 It changes nothing if the machine has that configuration already.
 
-In a cloud, its API moves the address (docs/guides/clouds.md):
+In a cloud, its API moves the virtual IP (docs/guides/clouds.md):
   systole init --cloud aws --address 203.0.113.10 --service nginx
 
 With --node for other nodes, it only writes files with a shared key, which you copy to them:
@@ -31,23 +31,23 @@ export const commands: Commands = (program, terminal, machine) => {
       "a node, this one first; repeat for each node. One other node is added to this one",
       collect,
     )
-    .option("--interface <name>", "interface that carries the cluster's messages and addresses")
+    .option("--interface <name>", "interface for heartbeats and virtual IPs")
     .option(
       "--address <address/prefix>",
-      "address that the cluster keeps on one of its nodes, optionally with /INTERFACE; repeatable",
+      "virtual IP (VIP) that the cluster keeps on one of its nodes, optionally with /INTERFACE; repeatable",
       collect,
     )
-    .option("--service <name>", "service that runs with the address, such as nginx; repeatable", collect)
-    .option("--everywhere", "run the service on every node, and move only the address; sessions do not move")
+    .option("--service <name>", "service that runs with the VIP, such as nginx; repeatable", collect)
+    .option("--everywhere", "run the service on every node, and move only the VIP; sessions do not move")
     .option("--leave-data", "accept that the data of the service stays behind when its group moves")
     .option(
       "--standby-address <address/prefix>",
-      "with a database: address that leads to a standby, for reading; repeatable",
+      "with a database: VIP that leads to a replica, for reads; repeatable",
       collect,
     )
     .option(
       "--preset <name>",
-      "how soon a silent node counts as dead: lan, vm, cloud, wan; otherwise chosen for this machine",
+      "how soon an unreachable node counts as offline: lan, vm, cloud, wan; otherwise chosen for this machine",
     )
     .option(
       "--ping <address>",
@@ -55,10 +55,10 @@ export const commands: Commands = (program, terminal, machine) => {
     )
     .option("--watchdog", "fence by watchdog: a node that hangs is reset; needs three nodes")
     .option("--no-watchdog", "do not offer that")
-    .option("--cloud <name>", "the cloud whose API moves the address: aws or hetzner")
+    .option("--cloud <name>", "the cloud whose API moves the VIP: aws or hetzner")
     .option("--cloud-token-file <file>", "its API token, if it needs one; - is standard input")
     .option("--cloud-option <key=value>", "a setting of its plugin, such as an endpoint; repeatable", collect)
-    .option("--fence", "with --cloud: a silent node is switched off before another takes over")
+    .option("--fence", "with --cloud: an unreachable node is powered off before another takes over")
     .option("--no-fence", "do not offer that")
     .option("--token-file <file>", "invite machines with these tokens, one in each line; - is standard input")
     .option("--no-start", "write the files, but do not start the daemon")

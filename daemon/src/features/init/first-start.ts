@@ -47,7 +47,7 @@ export async function firstStartProblem(
     if (!(await runsWithOlderFiles(machine, one))) continue;
     const { name } = one.spec;
     terminal.out.write(
-      `restarting ${name}, which has not loaded its files and does not listen on the address\n`,
+      `restarting ${name}, which has not loaded its files and does not listen on the virtual IP\n`,
     );
     const { ok, reason } = await requestOperation(
       machine,
@@ -66,7 +66,7 @@ export async function firstStartProblem(
 /** Follows the reason of a failed start. */
 export function bindAdvice(model: ClusterModel, group: string): string {
   return runsEverywhere(model, group)
-    ? "; with --everywhere a service starts without the address, so if its files name that, set net.ipv4.ip_nonlocal_bind=1 on all nodes"
+    ? "; with --everywhere a service starts without the virtual IP, so if its configuration uses that, set net.ipv4.ip_nonlocal_bind=1 on all nodes"
     : "";
 }
 

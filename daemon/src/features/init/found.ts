@@ -117,7 +117,7 @@ async function announce(
 ): Promise<void> {
   const notes = [...(cloud?.notes ?? []), ...proposals.flatMap((one) => one.notes)];
   for (const note of notes) out.write(wrappedText(note, ""));
-  if (notes.length > 0 && (await confirmation(machine, options)("Go on?")) !== true)
+  if (notes.length > 0 && (await confirmation(machine, options)("Continue?")) !== true)
     throw new Error("cancelled; nothing was written");
 }
 
@@ -151,7 +151,7 @@ async function serve(
 
 async function expectLasting(...given: Parameters<typeof firstStartProblem>): Promise<void> {
   const problem = await firstStartProblem(...given);
-  if (problem !== undefined) throw new Error(`${problem}; this machine is as it was`);
+  if (problem !== undefined) throw new Error(`${problem}; this machine is unchanged`);
 }
 
 /** An address in a cloud counts as started while its node still asks for it. */
@@ -270,7 +270,7 @@ async function filesSentences(machine: Machine, model: ClusterModel): Promise<re
   return needsOnMachine(machine, model).then(
     (needs) => needsSentences(needs, copied),
     (error: unknown) => [
-      `The files of the service were not found (${errorText(error)}); name them under \`sync\` (docs/sync.md).`,
+      `The files of the service were not found (${errorText(error)}); list them under \`sync\` (docs/sync.md).`,
     ],
   );
 }
@@ -292,6 +292,6 @@ function expectServing(status: StatusDocument, model: ClusterModel): void {
     .flatMap(({ resources }) => resources)
     .find(({ reason }) => reason !== undefined);
   throw new Error(
-    `${failed === undefined ? group?.why : `${failed.name} does not start: ${failed.reason}`}${bindAdvice(model, writtenGroup(model, group?.key ?? ""))}; this machine is as it was`,
+    `${failed === undefined ? group?.why : `${failed.name} does not start: ${failed.reason}`}${bindAdvice(model, writtenGroup(model, group?.key ?? ""))}; this machine is unchanged`,
   );
 }

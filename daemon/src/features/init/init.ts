@@ -172,7 +172,7 @@ async function cloudAnswer(
   const examined = await examineCloud(machine, cloud, options, addresses.map(withoutPrefix));
   if (fence !== undefined || !mayAsk(options, parts)) return { ...examined, fences: fence === true };
   const message =
-    "Fence through the cloud? A silent node is then switched off before another takes over, as shared disks need. Takeovers take longer";
+    "Fence through the cloud? An unreachable node is then powered off before another takes over, as shared disks need. Takeovers take longer";
   return { ...examined, fences: await askYesOrNo(message, parts) };
 }
 
@@ -347,7 +347,7 @@ function answered(written: string | undefined): string {
 async function askAddresses(parts: InitParts): Promise<readonly string[]> {
   const complete = (line: string) => wordsOf(line).map((word) => withPrefix(word, parts));
   const written = await parts.ask({
-    message: "Which address should the cluster keep on one of its nodes? Separate several by blanks",
+    message: "Which virtual IP should the cluster keep on one of its nodes? Separate several with spaces",
     judge: (line) =>
       complete(line)
         .map(judgeAddress)
@@ -361,7 +361,7 @@ async function askAddresses(parts: InitParts): Promise<readonly string[]> {
 async function askServices(files: Files, ask: Ask): Promise<readonly string[]> {
   const written = await ask({
     message:
-      "Which services run with the address? For example nginx, haproxy or systemd:UNIT; or leave this empty",
+      "Which services run with the virtual IP? For example nginx, haproxy or systemd:UNIT; or leave this empty",
     judge: () => undefined,
     initial: SERVICE_AGENTS.filter((name) => files.blocking.exists(`/run/${name}.pid`)).join(" "),
   });

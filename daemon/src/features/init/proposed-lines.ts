@@ -45,14 +45,14 @@ export const standbyGroupOf = (group: string): string => `${group}-standby`;
 /** The group of a replicated resource. */
 export function copiesEntries(group: string, resource: string): Entries {
   const settings = inline({ resources: [resource], promotable: {} });
-  return { groups: [`${keyText(group)}: ${settings} # a copy on each node; one is the primary`] };
+  return { groups: [`${keyText(group)}: ${settings} # an instance on each node; one is the primary`] };
 }
 
 /** Makes the group `name` follow the primary of `group`. */
 export function followerEntries(group: string, name: string): Entries {
   return {
     constraints: [
-      `- ${inline({ together: [group, name], role: "promoted" })} # the address is on the primary`,
+      `- ${inline({ together: [group, name], role: "promoted" })} # the virtual IP is on the primary`,
       `- ${inline({ start: name, after: group, role: "promoted" })} # once that accepts writes`,
     ],
   };
@@ -64,10 +64,10 @@ export function standbyEntries(group: string, resource: string, addresses: reado
   const attribute = `replica.${resource}`;
   return {
     groups: [
-      `${keyText(standbyGroupOf(group))}: # on a standby that has caught up, or else on the primary`,
+      `${keyText(standbyGroupOf(group))}: # on a replica that has caught up, or else on the primary`,
       `  resources: ${inline(addresses)}`,
       "  failback: auto",
-      `  rules: # ${attribute} is 2 on the primary, and 1 on such a standby`,
+      `  rules: # ${attribute} is 2 on the primary, and 1 on such a replica`,
       `    - ${inline({ never: `not defined ${attribute} or ${attribute} < 1` })}`,
       `    - ${inline({ score: 1000, if: `${attribute} = 1` })}`,
     ],

@@ -5,7 +5,8 @@ import { timeLimit } from "../../kit/time.js";
 import { SERVICE_AGENTS } from "../../node/config/known-services.js";
 import { agentsOf } from "../../node/plugins/lone-providers.js";
 
-export const WARM_LINE = "warm: true # the next node runs the services already, and lacks only the address";
+export const WARM_LINE =
+  "warm: true # the next node runs the services already, and lacks only the virtual IP";
 
 const ASK_MS = 10_000;
 

@@ -47,8 +47,8 @@ export function firstNodeFile(
   const services = answers.services.filter((text) => !proposals.some(({ service }) => service === text));
   return `# Written by \`systole init\`. Change it on any node, and run \`systole apply\`. \`systole config explain KEY\` shows what a key means.
 cluster: ${inline(cluster)}
-preset: ${preset ?? "lan"} # how soon a silent node counts as dead
-${preset === undefined ? "timings: { deadtime: 4s } # long enough to replace a daemon while its groups keep running\n" : ""}policy: placement
+preset: ${preset ?? "lan"} # how soon an unreachable node counts as offline
+${preset === undefined ? "timings: { deadtime: 4s } # long enough to restart a daemon while its groups keep running\n" : ""}policy: placement
 security: { mode: enforce${readers === undefined ? "" : `, readers: ${readers}`} } # messages are encrypted, and each node has its own key
 nodes: # \`systole join\` and \`systole node delete\` change this list
 ${nodes.map(({ name, address }) => `  ${keyText(name)}: { address: ${inline(address)} }\n`).join("")}media:
@@ -125,10 +125,10 @@ export function copiedFile(answers: Answers, isWarm = false): string {
   return `# Written by \`systole init\`. Every node needs this same file, and the same ${KEY_FILE} beside it.
 # \`systole config explain KEY\` shows what a key means; \`systole check\` checks the file without starting anything.
 cluster: ${inline(cluster)}
-preset: ${preset} # how soon a silent node counts as dead: \`systole config explain preset\`
+preset: ${preset} # how soon an unreachable node counts as offline: \`systole config explain preset\`
 nodes:
 ${nodes.map(({ name, address: own }) => `  ${keyText(name)}: { address: ${inline(own)} }\n`).join("")}media:
-  - unicast: { interface: ${inline(device)} } # to the addresses above; add a second medium over another cable if you can
+  - unicast: { interface: ${inline(device)} } # to the addresses above; add a second link over another cable if you can
 ${ping === undefined ? "" : `  - ping: ${inline(ping)} # a node that reaches neither this host nor any peer stops its groups\n`}authentication: { method: sha1, key: { file: ${KEY_FILE} } }
 ${hasMajority(nodes) ? majorityLines(names.length) : ""}${watchdog ? WATCHDOG_LINE : ""}groups:
   ${keyText(cluster)}:
@@ -184,9 +184,9 @@ export function agentsFor(
 }
 
 const HANDOVER_REMARK =
-  "# handover: true lets a service run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database.";
+  "# handover: true lets a service run on two nodes for a moment, so that a switchover drops no connections. Never set it for a disk or a database.";
 
-const EVERYWHERE_LINE = "everywhere: true # the services run on every node, and only the addresses move";
+const EVERYWHERE_LINE = "everywhere: true # the services run on every node, and only the virtual IPs move";
 const WATCHDOG_LINE =
   "fencing: { watchdog: true } # /dev/watchdog resets a node that hangs, and only then do the others take over\n";
 

@@ -13,7 +13,7 @@ The update stops at the first problem. docs/update.md is the guide.
 
 Examples:
   systole update -- sh -c 'apt-get update && apt-get -y upgrade'
-  systole update --reboot always -- true      reboot one node after the other
+  systole update --reboot always -- true      reboot one node at a time
 `;
 
 export const commands: Commands = (program, terminal, machine) => {
@@ -48,13 +48,13 @@ const addUpdate: Commands = (program, terminal, machine) => {
       .default("if-needed"),
     new Option("--nodes <names>", "only these nodes, in this order, e.g. bravo,alpha").argParser(parseNames),
     new Option("--local", "only this node").conflicts("nodes"),
-    spanOption("--wait <time>", "wait so long for another update or drill, and for absent nodes"),
+    spanOption("--wait <time>", "wait this long for another update or drill, and for absent nodes"),
     limit("--command-timeout <time>", "time limit of the command on one node", "1h"),
     limit("--reboot-timeout <time>", "time limit of a reboot", "15m"),
   ];
   const command = program
     .command("update")
-    .description("run a command, such as an upgrade, on one node after the other without an outage")
+    .description("run a command, such as an upgrade, on one node at a time, without an outage")
     .usage("[options] -- <command...>")
     .argument("[command...]", "a program and its arguments");
   for (const option of ofNew) command.addOption(option.conflicts(actions.map((one) => one.name())));

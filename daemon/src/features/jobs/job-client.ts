@@ -103,7 +103,7 @@ export class JobClient {
       if (locked?.ok === false && locked.code !== "bad-input") return locked.reason;
       if (locked?.ok === true && locked.value.busy !== undefined) return locked.value.busy;
       for (const answer of await this.ask({ action: "reserve", job })) {
-        if (!answer.ok) throw refusal(`nothing was changed: ${answer.node}: ${answer.reason}`);
+        if (!answer.ok) throw refusal(`nothing was changed, because of ${answer.node}: ${answer.reason}`);
         if (answer.value.busy !== undefined) return answer.value.busy;
       }
       // The worker begins as soon as its node has the job, and then something has changed.

@@ -187,7 +187,7 @@ export class JobKeeper {
       await this.endIfHalfBegun(job);
     if (this.job !== job) return;
     if (isForAllNodes(job) && host.succeeds(job.node)) {
-      const line = `${host.node} goes on in place of ${job.node}`;
+      const line = `${host.node} takes over the job from ${job.node}`;
       const next = changed(job, { node: host.node, round: job.round + 1 }, line, this.clock.wallMs());
       return void (await this.answer({ action: "write", job: next }, host.node));
     }

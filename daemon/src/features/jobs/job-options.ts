@@ -19,7 +19,7 @@ export function addExclusive(command: Command, options: readonly Option[]): void
 
 export function addShared(command: Command): Command {
   return command
-    .option("--ignore <findings>", "go on in spite of these findings, e.g. disk-nearly-full", parseNames)
+    .option("--ignore <findings>", "continue despite these findings, e.g. disk-nearly-full", parseNames)
     .addOption(runDir())
     .option("--json", "print only the result, as JSON");
 }

@@ -184,7 +184,7 @@ class Turn {
     const { worker, host } = this;
     if (await host.isDaemonCurrent()) return;
     const version = await host.installedVersion();
-    await worker.publish({ line: `${host.node} replaces its daemon by version ${version}` });
+    await worker.publish({ line: `${host.node} restarts its daemon with version ${version}` });
     const replace = async (): Promise<string | undefined> => {
       const messages = await host.restartDaemon();
       return (await host.isDaemonCurrent()) ? undefined : messages;

@@ -78,7 +78,7 @@ export async function update(
     `${sanitize(`update of ${order.nodes.join(", ")}, started on ${job.by}: ${withoutSecrets(line, secretsIn(line))}`)}\n`,
   );
   if (isNew)
-    out?.write("It goes on without this terminal; `systole update --follow` shows it on any node.\n");
+    out?.write("It continues without this terminal; `systole update --follow` shows it on any node.\n");
   if (options.status === true) out?.write(linesText(job));
   else if (options.abandon !== true)
     job = await jobs.follow(job, status.node, out, options.continue === true ? job.revision - 1 : -1);
@@ -195,7 +195,7 @@ function summaryText(job: Job, order: UpdateOrder, { record }: StatusDocument): 
     );
   if (state === "stopped")
     lines.push(
-      "`systole update --continue` repeats this step and goes on.",
+      "`systole update --continue` repeats this step and continues.",
       "`systole update --abandon` ends the update and frees the lock.",
     );
   return `${sanitize(`the update ${how} at ${node}, in the step "${step}"`)}\n${problem}${wrappedText(lines.join("\n"), "")}`;

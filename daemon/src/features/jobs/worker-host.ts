@@ -53,7 +53,7 @@ export function requireNone(obstacles: readonly Obstacle[], ignore: readonly str
     .map(({ name, text, node }) => `${node === undefined ? "" : `${node}: `}${text} [${name}]`);
   if (lines.length === 0) return;
   const more = lines.length > MAX_SHOWN ? [`and ${lines.length - MAX_SHOWN} more`] : [];
-  const advice = "Remove the cause, or accept it with --ignore and the name in brackets.";
+  const advice = "Fix the cause, or accept it with --ignore and the name in brackets.";
   throw refusal([...lines.slice(0, MAX_SHOWN), ...more, advice].join("\n"));
 }
 

@@ -124,7 +124,7 @@ export class Worker {
 function unrestIn({ nodes, stable, why, operations = [] }: StatusDocument): string | undefined {
   const absent = nodes.find(({ kind, state }) => kind !== "ping" && state !== "active");
   if (absent !== undefined) return `${absent.name} is not active in the cluster`;
-  if (!stable) return `the cluster does not come to rest: ${why}`;
+  if (!stable) return `the cluster does not settle: ${why}`;
   const last = operations.find(({ action }) => action === "drain" || action === "stop");
   const activity = last?.action === "drain" ? "still has connections" : "is still stopping";
   return last && `${last.resource} ${activity}`;

@@ -8,7 +8,7 @@ import type { RotateOptions } from "./rotate.js";
 const AFTER_HELP = `
 Examples, on any node. The cluster keeps serving, and the nodes go on without this terminal:
   systole keys seal                give each node a key, and encrypt all messages
-  systole keys rotate              replace this node's key; without sealing, the key that all nodes share
+  systole keys rotate              replace this node's key; without encryption, the key that all nodes share
   systole keys rotate --all        replace the key of every node
 
 docs/security.md is the guide. It also shows how to revoke a stolen key.
@@ -17,7 +17,7 @@ docs/security.md is the guide. It also shows how to revoke a stolen key.
 export const commands: Commands = (program, terminal, machine) => {
   const keys = program
     .command("keys")
-    .description("manage the keys that sign or seal the messages between nodes")
+    .description("manage the keys that sign or encrypt the traffic between nodes")
     .helpCommand(false)
     .addHelpText("after", AFTER_HELP);
   addOperation(
@@ -34,7 +34,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .action(async (options: NewKeyOptions) =>
       (await import("./key-files.js")).newKey(machine, options, terminal),
     );
-  addOperation(keys, "rotate", "replace this node's key; without sealing, the key that all nodes share")
+  addOperation(keys, "rotate", "replace this node's key; without encryption, the key that all nodes share")
     .option("--all", "replace the key of every node")
     .action(async (options: RotateOptions) =>
       (await import("./rotate.js")).rotateKey(machine, options, terminal),
@@ -47,11 +47,11 @@ export const commands: Commands = (program, terminal, machine) => {
     .action((options: OperateOptions) => operate(machine, { command: "keys-reload" }, options, terminal));
   keys
     .command("revoke")
-    .description("never accept the present keys of a node again")
+    .description("never accept the current keys of a node again")
     .argument("<name>", "as `systole keys status` shows it")
     .addOption(haDir("directory of systole.yaml, with the keys below it"))
     .addOption(runDir())
-    .option("--force", "revoke the key even if messages with it still arrive")
+    .option("--force", "revoke the key even if packets that use it still arrive")
     .action(async (name: string, options: RevokeOptions) =>
       (await import("./key-files.js")).revokeKey(machine, name, options, terminal),
     );

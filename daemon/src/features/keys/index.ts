@@ -10,7 +10,10 @@ export const keys: Plugin = definePlugin({
   runtimes: ["node"],
   register(host) {
     host.provide(CommandLine, "keys", {
-      useValue: { commands, examples: { "keys status": "show the keys that seal messages between nodes" } },
+      useValue: {
+        commands,
+        examples: { "keys status": "show the keys that encrypt the traffic between nodes" },
+      },
     });
     host.provide(
       PeerService,

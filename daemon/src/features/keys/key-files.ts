@@ -93,7 +93,7 @@ export async function revokeKey(
   const peer = report?.peers.find((one) => one.node === name);
   if (peer !== undefined && peer.keys.length > 0 && peer.sends !== "nothing" && options.force !== true) {
     return refuse(
-      `messages of ${name} still arrive with this key, and ${name} would take over the groups of this node; stop its daemon first, or add --force if another machine sends them`,
+      `packets from ${name} still arrive with this key, and ${name} would take over the groups of this node; stop its daemon first, or add --force if another machine sends them`,
     );
   }
   const directory = keysAt(machine.files, directoryOf(machine, options.haDir));
@@ -116,7 +116,7 @@ export async function revokeKey(
   terminal.out.write(await revokeOn(machine, others, name, options.runDir));
   if (report !== undefined && report.mode !== "enforce")
     terminal.out.write(
-      `This node still accepts signed frames (mode ${report.mode}): change authkeys as well.\n`,
+      `This node still accepts signed packets (mode ${report.mode}): change authkeys as well.\n`,
     );
   return EXIT_CODES.ok;
 }

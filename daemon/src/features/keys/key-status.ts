@@ -69,6 +69,6 @@ export function describeStep({ step, keys, waitsFor }: KeyDocument["own"]): stri
         ? `add: every node has ${other}`
         : `add: the other nodes receive ${other}; waiting for ${sanitize(waitsFor.join(", "))}`;
     case "activate":
-      return `activate: ${sealing} is in use; ${other} still opens older messages`;
+      return `activate: ${sealing} is in use; ${other} still decrypts older packets`;
   }
 }

@@ -34,7 +34,7 @@ it("systole keys revoke warns if signed frames are still accepted, and names the
     report({ mode: "permissive" }),
   );
   expect(exitCode).toBe(0);
-  expect(out).toContain("This node still accepts signed frames");
+  expect(out).toContain("This node still accepts signed packets");
   expect(out).toContain("Run this on every other node too: systole keys revoke third");
 });
 

@@ -68,7 +68,8 @@ async function rotateOwn(
 /** A rotation that is under way counts as that node's. */
 export const rotateAll: Procedure = async (run) => {
   for (const [node, { mode, isCredential }] of await askSealing(run.machine, { ask: "state" }, run)) {
-    if (mode === "off") throw new StepFailure(`${node} does not seal its frames; run \`systole keys seal\``);
+    if (mode === "off")
+      throw new StepFailure(`${node} does not encrypt its traffic; run \`systole keys seal\``);
     if (isCredential)
       throw new StepFailure(
         `the key of ${node} is a credential, which Systole cannot change; replace it there, and run \`systole keys rotate\` on each other node`,

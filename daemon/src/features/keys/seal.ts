@@ -49,7 +49,7 @@ export const sealAll: Procedure = async (run) => {
   }
   const changed = answers.some((answer) => answer.changed);
   const names = [...nodes.keys()].toSorted().join(", ");
-  const reason = `${names} send and accept only sealed frames ${changed ? "now" : "already"}`;
+  const reason = `${names} send and accept only encrypted packets ${changed ? "now" : "already"}`;
   return { reason, changed };
 };
 

@@ -96,8 +96,8 @@ export const sharedKeyService: Service<Question> = {
 async function beginHere(name: string, context: ServiceContext): Promise<v.InferOutput<typeof Begun>> {
   const { directories, handle, model } = context;
   if (handle.status().keys !== undefined)
-    throw new Error("it has begun to seal its frames; finish that with `systole keys seal`");
-  if (model().providers.authenticator !== "classic") throw new Error("a plugin signs its frames");
+    throw new Error("it has begun to encrypt its traffic; finish that with `systole keys seal`");
+  if (model().providers.authenticator !== "classic") throw new Error("a plugin signs its packets");
   await checkOwnFiles(context, { mayDiffer: "no" });
   const hasAuthkeys = readConfigFile(context.machine.files, join(directories.ha, "ha.cf")).ok;
   const original = hasAuthkeys ? undefined : ownFile(context.machine.files, context).text;
@@ -116,7 +116,7 @@ async function replaceableIds(files: Files, text: string, haDirectory: string): 
   const keys = keysIn(text);
   if (filesIn(text).length < keys.length)
     throw new Error(
-      "its key is not in a file, so Systole cannot replace it; write the key to a file, and name that under `authentication` as `key: { file: cluster.key }`, or change the key by hand (docs/security.md)",
+      "its key is not in a file, so Systole cannot replace it; write the key to a file, and refer to that under `authentication` as `key: { file: cluster.key }`, or change the key by hand (docs/security.md)",
     );
   await checkWritable(files, dirname(resolve(haDirectory, fileFor(text, PLAIN_ID))));
   return keys.map(({ id }) => id);

@@ -194,12 +194,14 @@ export class Admission {
         "the configuration is in heartbeat's files, which nodes cannot share; run `systole convert` first",
       );
     if (!isSealed())
-      throw new Error("machines join only a cluster with sealed frames; run `systole keys seal` first");
+      throw new Error(
+        "machines can only join a cluster with encrypted traffic; run `systole keys seal` first",
+      );
     const { shared } = this.context.requests;
     const edited = (await shared?.edited()) ?? [];
     if (edited.length > 0)
       throw new Error(
-        `${model().self}: its files have changes that its daemon does not use yet (${edited.join(", ")}); \`systole plan\` shows them there: apply or undo them first`,
+        `${model().self} has unapplied changes (${edited.join(", ")}); see them with \`systole plan\` there, and apply or undo them first`,
       );
     return shared?.text() ?? "";
   }
@@ -219,7 +221,7 @@ export class Admission {
     if (arbiter?.name === name) throw new Error(`${name} is the arbiter; choose another name with --node`);
     if (arbiter !== undefined && arbiter.state !== "active")
       throw new Error(
-        `a new node must hear the arbiter ${arbiter.name}, which does not answer; see \`systole status\``,
+        `a new node must reach the arbiter ${arbiter.name}, which does not answer; see \`systole status\``,
       );
     const state = nodes.find((node) => node.name === name)?.state;
     if (state === "up" || state === "active")
@@ -253,7 +255,7 @@ export class Admission {
   private async complete({ name, keepsFiles }: Hello, mode: NodeMode): Promise<string[]> {
     const isHeard = async (): Promise<boolean> =>
       (await this.membersOnPeers(name)).every(({ active }) => active.includes(name));
-    await this.until(`not all nodes hear ${name}`, isHeard);
+    await this.until(`not all nodes can reach ${name}`, isHeard);
     this.expectSupportedPeers();
     const sync = keepsFiles ? undefined : await loadSync(this.context.machine);
     const copied = (await sync?.copyFilesTo(name, this.context)) ?? [];
@@ -325,7 +327,7 @@ export class Admission {
     const missing = unansweredSentences(unansweredAmong(answers));
     if (missing.length === 0) return answers.flatMap((answer) => (answer.ok ? [answer.value] : []));
     throw new Error(
-      `${missing.join("; ")}; a new node must hear every other one, so start it, or restore the connection`,
+      `${missing.join("; ")}; a new node must reach every other one, so start it, or restore the connection`,
     );
   }
 }

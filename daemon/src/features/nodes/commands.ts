@@ -32,7 +32,7 @@ Run it again after an interruption, and on a machine that \`systole node delete\
 
 const ACCEPT_LOSS = [
   "--accept-loss",
-  "go on even if no other node has the last commits of a database",
+  "continue even if no other node has the last commits of a database",
 ] as const;
 
 const members = () => import("./edit-members.js");
@@ -73,7 +73,7 @@ export const commands: Commands = (program, terminal, machine) => {
       "address of this machine for the other nodes; repeat for each network",
       collect,
     )
-    .option("--keep-files", "do not replace the files that `sync` names by those of the cluster")
+    .option("--keep-files", "do not replace the files that `sync` lists by those of the cluster")
     .option("--replace-files", "replace files of the service that someone has written on this machine")
     .option("--stop-services", "stop a service that runs with data on this machine")
     .option("--replace-data", "let the cluster's database replace one that has been used on this machine")
@@ -92,8 +92,12 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--unless-joined <node>", "make none if the cluster has the key of this node already")
     .option("--revoke", "end all tokens of this node instead")
     .action(async (options: InviteOptions) => (await members()).invite(machine, options, terminal));
-  addOperation(program, "leave", "hand over, leave the cluster, and give this machine back as it was found")
-    .option("--keep-files", "keep the cluster's version of the files that `sync` names")
+  addOperation(
+    program,
+    "leave",
+    "hand over the groups, leave the cluster, and restore this machine to how it was before",
+  )
+    .option("--keep-files", "keep the cluster's version of the files that `sync` lists")
     .option("--force", "leave even if groups stop, the cluster cannot be told, or this is its last node")
     .option("--yes", "ask no questions")
     .addOption(haDir())
@@ -119,14 +123,14 @@ const nodeCommands: Commands = (node, terminal, machine) => {
     );
   addOperation(node, "delete", "stop nodes for good, and remove them with their keys")
     .argument("<node...>", "names as `systole status` shows them")
-    .option("--force", "go on without a majority; only for machines that you know to be off for good")
+    .option("--force", "continue without a majority; only for machines that you know to be off for good")
     .option(...ACCEPT_LOSS)
     .option("--yes", "ask no questions")
     .action(async (names: readonly string[], options: DeleteOptions) =>
       (await members()).deleteNodes(machine, names, options, terminal),
     );
   addOperation(node, "add", "add nodes whose files you copy yourself; `systole invite` needs no copies")
-    .argument("<name...>", "what `uname -n` prints on the new node; with unicast media NAME=ADDRESS")
+    .argument("<name...>", "what `uname -n` prints on the new node; with unicast links NAME=ADDRESS")
     .action((written: readonly string[], options: OperateOptions) => {
       const { names: nodes, addresses } = namesAndAddresses(written);
       return operate(

@@ -24,9 +24,9 @@ it.each<[Record<string, Copy>, boolean]>([
 it.each<[number, boolean, readonly string[], string]>([
   [1, false, [], "nothing can take over. Two nodes switch over, but do not fail over"],
   [2, false, [], "do not fail over by themselves: add a witness"],
-  [2, true, [], "takes over by itself"],
-  [2, false, ["pdu"], "takes over by itself"],
-  [3, false, [], "takes over by itself"],
+  [2, true, [], "takes over automatically"],
+  [2, false, ["pdu"], "takes over automatically"],
+  [3, false, [], "takes over automatically"],
 ])("%i nodes, consensus %s, fence devices %j: %s", (count, hasConsensus, fenceDevices, expected) => {
   const nodes = ["alpha", "bravo", "charlie"].slice(0, count);
   const model = { nodes, plugins: [], providers: { quorums: ["majority"], fenceDevices } };

@@ -104,7 +104,8 @@ export function invite(machine: Machine, options: InviteOptions, terminal: Termi
       ...(added ? ["The cluster had no quorum; it has a majority now."] : []),
       await askOwnDaemon<string>(machine, options.runDir, { ask: "quorum" }),
       ...dead.map(
-        ({ name }) => `No further node can join while ${name} is dead; start it, or restore the connection.`,
+        ({ name }) =>
+          `No further node can join while ${name} is offline; start it, or restore the connection.`,
       ),
     ];
     return { changed: added || invited.changed, sentences, invitation: invited };
@@ -136,7 +137,7 @@ async function whyNotDeleted(
   const costs = await askCosts(machine, runDir, status.node, losses);
   const stake = acceptLoss === true ? undefined : commitsAtStake(costs, status);
   if (stake === undefined) return void warnOf(costs, err);
-  return `nothing was changed: ${stake}. Let another replica catch up first; to give those commits up, add --accept-loss`;
+  return `nothing was changed: ${stake}. Let another replica catch up first, or add --accept-loss to give those commits up`;
 }
 
 export type ReplaceOptions = InviteOptions & Pick<DeleteOptions, "acceptLoss">;
@@ -160,7 +161,7 @@ export function replaceNode(
       );
     if (state !== "dead")
       throw new Error(
-        `${name} ${state === "init" ? "may still be starting" : "is running"}; only a dead or stopped node can be replaced`,
+        `${name} ${state === "init" ? "may still be starting" : "is running"}; only an offline or stopped node can be replaced`,
       );
     if (fencing.some(({ node }) => node === name))
       throw new Error(
@@ -168,7 +169,7 @@ export function replaceNode(
       );
     const others = members.flatMap((node) => (node.name === name ? [] : node.name));
     const answers = await askNodes(machine, options.runDir, "nodes", { ask: "members" }, { nodes: others });
-    expectAll(answers, "the new machine must hear every other node, so start it, or restore the connection");
+    expectAll(answers, "the new machine must reach every other node, so start it, or restore the connection");
     const refusal = await whyNotDeleted(machine, [name], status, options, terminal);
     if (refusal !== undefined) throw new Error(refusal);
     const invited = await invitation(machine, options, await givenTokens(machine, options, terminal));

@@ -63,7 +63,7 @@ export async function giveBack(
     await node.clearState();
     await restoreFormer(machine.files, node, [stateDir, haDir]);
   } while (new NewcomerFile(machine.files, stateDir).exists());
-  node.say("deleted the configuration, keys and state of the cluster; its journal and logs stay");
+  node.say("deleted the configuration, keys and state of the cluster; its event log and log files remain");
   if (machine.files.blocking.exists(saved))
     node.say(
       `saved the files that may exist nowhere else in ${saved}; they may include keys, so delete it when you no longer need them`,

@@ -115,5 +115,5 @@ it("shows the network neither the token nor a message, and notices a changed one
   for (const text of [TOKEN, "a secret"]) expect(Buffer.concat(seen).includes(text)).toBe(false);
   let chunks = 0;
   const flip = (chunk: Buffer) => void (++chunks === 2 && chunk.writeUInt8(chunk.readUInt8(5) ^ 1, 5));
-  expect(await say(TOKEN, "join", await relay(flip))).toContain("changed on its way");
+  expect(await say(TOKEN, "join", await relay(flip))).toContain("changed in transit");
 });

@@ -150,7 +150,7 @@ export class Invitations {
         socket
           .setKeepAlive(true, 5000)
           .setTimeout(JOIN_LIMITS.silenceMs, () =>
-            socket.destroy(new Error("the machine has fallen silent")),
+            socket.destroy(new Error("the machine has stopped responding")),
           );
         if (!this.tokens.has(token)) return channel.send({ say: "failed", reason: USED });
         const join = new AbortController();

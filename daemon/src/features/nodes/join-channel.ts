@@ -38,7 +38,7 @@ export class JoinChannel<Out> {
   async receive<In>(schema: v.GenericSchema<unknown, In>): Promise<In> {
     const length = (await this.reader.read(4)).readUInt32BE();
     const text = length > MAX_MESSAGE_BYTES ? undefined : this.incoming.open(await this.reader.read(length));
-    if (text === undefined) throw new Error("a message was changed on its way");
+    if (text === undefined) throw new Error("a message was changed in transit");
     const parsed = v.safeParse(schema, parsedJson(text.toString()));
     if (parsed.success) return parsed.output;
     throw new Error("a message has an unknown form; install the same version of Systole on both machines");

@@ -112,7 +112,7 @@ export function joinCluster(
       if (await isAcceptedSoon(machine, options.runDir, name, signal)) return { changed, sentences };
       await node.undo();
       throw new Error(
-        `${name} has the files of this cluster, but no other node answers it, so it may have been deleted or replaced. It cannot join anew: ${errorText(error)}`,
+        `${name} has the files of this cluster, but no other node answers it, so it may have been deleted or replaced. It cannot join again: ${errorText(error)}`,
         { cause: error },
       );
     }
@@ -309,7 +309,7 @@ class Join {
       while (!this.hasEnded && !limit.aborted) await this.receive(limit).catch(() => undefined);
       if (!this.isPending) throw error;
       throw unknownOutcome(
-        `${errorText(error)}; this machine is as it was, but the cluster may list ${this.init.name} until the inviting node has undone the join; if \`systole status\` there still shows it, run ${advised`systole node delete ${this.init.name}`}`,
+        `${errorText(error)}; this machine is unchanged, but the cluster may list ${this.init.name} until the inviting node has undone the join. If \`systole status\` there still shows it, run ${advised`systole node delete ${this.init.name}`}`,
       );
     }
   }
@@ -375,7 +375,7 @@ class Join {
       this.stays = limit.aborted && !signal.aborted;
       if (this.stays)
         throw unknownOutcome(
-          `the inviting node was lost at the end of the join, and may undo it when it is back; ${name} stays a node until then; run this command again at that time`,
+          `the inviting node became unreachable at the end of the join, and may undo it when it is back. ${name} remains a member until then. Run this command again at that point`,
         );
       await pause(this.machine.clock, RETRY_MS, limit);
     }
@@ -462,6 +462,6 @@ function expectHeard(status: StatusDocument, port: number): void {
   );
   const who = silent.map(({ name }) => name).join(", ") || "the other nodes";
   throw new Error(
-    `${status.node} and ${who} do not hear each other; let UDP port ${port} through the firewalls in both directions, and run the command again`,
+    `${status.node} and ${who} cannot reach each other; open UDP port ${port} in the firewalls in both directions, and run the command again`,
   );
 }

@@ -97,7 +97,7 @@ export class JoiningServices {
       const data = await dataOfRunning(machine, one);
       if (data?.length === 0)
         node.say(
-          `${one.spec.name} runs here now; to run it on every node and move only the address, ${everywhere(one.spec.name)}`,
+          `${one.spec.name} runs here now; to run it on every node and move only the virtual IP, ${everywhere(one.spec.name)}`,
         );
       if (data?.length) withData = one.spec.name;
       losses.services.push(...serviceLost(one.spec.name, model.self, data));
@@ -142,12 +142,12 @@ export class JoiningServices {
       }).catch(errorText);
       if (why !== undefined)
         throw unknownOutcome(
-          `${self} has joined, but has no copy of ${resource} yet: ${why}. The daemon keeps trying; see \`systole status\``,
+          `${self} has joined, but has no replica of ${resource} yet: ${why}. The daemon keeps trying; see \`systole status\``,
         );
       sentences.push(
         signal.aborted
-          ? `The daemon goes on copying ${resource}; \`systole status\` shows the progress.`
-          : `${self} has a copy of ${resource}, and follows the primary.`,
+          ? `The daemon continues to copy ${resource}; \`systole status\` shows the progress.`
+          : `${self} has a replica of ${resource}, and follows the primary.`,
       );
     }
     return sentences;

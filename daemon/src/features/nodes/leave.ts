@@ -94,7 +94,7 @@ function whyToStay(status: StatusDocument | undefined): string | undefined {
     return `${self} is the last node, so its groups would stop and their configuration be deleted; --force ends the cluster`;
   const peers = heardPeers(status);
   if (peers.length === 0)
-    return `${self} hears no other node, so the cluster cannot be told; restore the connection, or leave with --force`;
+    return `${self} cannot reach any other node, so the cluster cannot be told; restore the connection, or leave with --force`;
   const { modes = {}, maintenance = [] } = record ?? {};
   for (const { key, copyOf = key } of groups.filter(({ owner }) => owner === self))
     if (modes[self] === "maintenance" || maintenance === "cluster" || maintenance.includes(copyOf))
@@ -112,12 +112,12 @@ async function whyNeeded(
     cause === "quorum" || of === "unreplicated" ? [] : text,
   );
   if (texts !== undefined)
-    return texts.length === 0 ? undefined : `${texts.join("; ")}. With --force it leaves all the same`;
+    return texts.length === 0 ? undefined : `${texts.join("; ")}. Add --force to leave anyway`;
   // Without a forecast, the copies themselves are asked.
   const own = groups.filter(({ copyOf, home }) => copyOf !== undefined && home === node);
   for (const { name } of own.flatMap(({ resources }) => resources))
     if (isIndispensable(node, await copiesOf(machine, runDir, name)))
-      return `${node} may have the only current copy of ${name}; wait until \`systole status\` shows another that can be the primary. With --force the cluster may lose data`;
+      return `${node} may have the only up-to-date data of ${name}; wait until \`systole status\` shows a replica that can become the primary. With --force the cluster may lose data`;
   return undefined;
 }
 

@@ -125,7 +125,7 @@ class Reception {
 
   async ticket(work: () => Promise<unknown>): Promise<LeaveTicket> {
     const { machine, requests, isSealed } = this.context;
-    if (!isSealed()) throw new Error("only sealed frames keep a token secret");
+    if (!isSealed()) throw new Error("only encrypted traffic keeps a token secret");
     const ticket = { ...this.endpoint(requests.shared?.text() ?? ""), token: newToken() };
     await this.invitations.open([ticket.token], TICKET.forMs, ticket.port, async (channel) => {
       const endPulse = every(machine.clock, TICKET.pulseMs, () => channel.send("working"));

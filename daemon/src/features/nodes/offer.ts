@@ -43,7 +43,7 @@ export async function offerFor(
   const { media = [], overrides = {} } = settingsOf(systoleYaml) as Written;
   if (media.some(({ unicast }) => unicast?.address !== undefined))
     throw new Error(
-      "the media send to fixed addresses, which a new node does not have; on each node, move them to `nodes` as `address`, and restart the daemon",
+      "the links send to fixed addresses, which a new node does not have; on each node, move them to `nodes` as `address`, and restart the daemon",
     );
   const networks = media.flatMap(({ unicast }, position) =>
     unicast === undefined ? [] : { position, written: unicast.interface ?? "" },

@@ -35,7 +35,7 @@ export async function tokensIn(
   const info = file === "-" ? undefined : await machine.files.info(file);
   if (info?.isFile() === true && (info.mode & READABLE_BY_ALL) !== 0)
     err.write(
-      `warning: every user of this machine can read ${file}, and a token gives root on all nodes; run: ${commandLine`chmod 0600 ${file}`}\n`,
+      `warning: every user of this machine can read ${file}, and a token gives root on all nodes; run ${commandLine`chmod 0600 ${file}`}\n`,
     );
   const lines = content.split(/\r\n?|\n/).map((line) => line.trim());
   const tokens = lines.flatMap((line, index) =>

@@ -53,7 +53,7 @@ export const commands: Commands = (program, terminal, machine) => {
 };
 
 const ADD_HELP = `
-The nodes get the file, and replace their daemons in turn while the groups keep running. If the plugin fails on one, all go back.
+The nodes get the file, and do a rolling restart of their daemons while the groups keep running. If the plugin fails on one, all roll back.
 A file of a package that the cluster has replaces that version, and keeps its configuration.
 
 Example:

@@ -66,7 +66,7 @@ export async function whyStuck(operation: Operation, context: DaemonContext): Pr
   const stuck = all.find((one) => steps.some((step) => needsAgent(step, one)));
   if (stuck === undefined) return undefined;
   const { names, node, plugin, reason } = stuck;
-  return `${names[0]} cannot be stopped on ${node}, because the plugin ${plugin} has failed there: ${reason}; remove the cause, or install a corrected version with \`systole plugin add\``;
+  return `${names[0]} cannot be stopped on ${node}, because the plugin ${plugin} has failed there (${reason}); fix the cause, or install a corrected version with \`systole plugin add\``;
 }
 
 /** Undefined: such an operation stops no group. */

@@ -11,18 +11,18 @@ Examples:
   systole record choose "mode alpha" bravo
       end a conflict with the version that bravo has recorded
 
-The exit code is 124 if the cluster does not confirm the record that is shown.
+The exit code is 124 if the cluster does not confirm the state that is shown.
 `;
 
 export const commands: Commands = (program, terminal, machine) => {
   const record = program
     .command("record")
-    .description("show the cluster record: its settings, its conflicts, and how the nodes agree on it")
+    .description("show the cluster state: its settings, its conflicts, and how the nodes agree on it")
     .helpCommand(false)
     .addHelpText("after", HELP);
   record
     .command("show", { isDefault: true })
-    .description("have the cluster confirm this node's record, and show it; the default")
+    .description("have the cluster confirm this node's state, and show it; the default")
     .addOption(runDir())
     .addOption(timeout().default(CONFIRM_SECONDS))
     .option("--json", "print it as JSON, with the text of the configuration")

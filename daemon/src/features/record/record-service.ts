@@ -69,7 +69,7 @@ async function choose(choice: v.InferOutput<typeof Choice>, context: ServiceCont
 
 function recordOf({ handle }: ServiceContext): ClusterRecord {
   const { suspended, record = suspended?.record } = handle.status().policy;
-  if (record === undefined) throw new Error("the policy of this cluster has no cluster record");
+  if (record === undefined) throw new Error("the policy of this cluster keeps no cluster state");
   return record;
 }
 

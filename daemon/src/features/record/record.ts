@@ -83,7 +83,7 @@ export function recordText(report: RecordReport): string {
 
 function agreementLines({ node, confirmed, reason, agreement, record }: RecordReport): readonly string[] {
   const { by, why, voters = [], leader = "none", problem } = agreement ?? {};
-  const confirmers = by === "consensus" ? "a majority of the voters" : `the nodes that ${node} hears`;
+  const confirmers = by === "consensus" ? "a majority of the voters" : `the nodes that ${node} reaches`;
   const facts = {
     Version: `${record.version}, ${confirmed ? `confirmed by ${confirmers}` : `not confirmed: ${reason}`}`,
     Agreement: by && `by ${by}${why === undefined ? "" : `: ${why}`}`,

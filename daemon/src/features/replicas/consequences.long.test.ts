@@ -51,7 +51,7 @@ describe("an order for a copy", () => {
 
   it("copies only from a primary to a standby", () => {
     expect(whyNotCopied(on("bravo")[0])).toBeUndefined();
-    expect(whyNotCopied(on("alpha")[0])).toContain("alpha has the primary");
+    expect(whyNotCopied(on("alpha")[0])).toContain("alpha is the primary");
     expect(whyNotCopied(on("bravo", LOST)[0])).toContain("no primary to copy from");
   });
 });

@@ -36,9 +36,9 @@ export function whyNotPromoted(
   { record }: Known,
 ): string | undefined {
   const [{ group, primary, boundGroups }, { node }] = [replication, copy];
-  if (primary === node) return `${node} has the primary of ${group} already`;
+  if (primary === node) return `${node} is already the primary of ${group}`;
   if (primary !== undefined)
-    return `${primary} has the primary of ${group}; ${advised`systole move ${group} ${node}`} switches over without a loss`;
+    return `${primary} is the primary of ${group}; ${advised`systole move ${group} ${node}`} switches over without losing data`;
   if (isDisabled) return undefined;
   const mode = record?.modes[node];
   if (mode !== undefined) return `${node} is in ${mode}; ${advised`systole node online ${node}`} ends that`;
@@ -70,29 +70,29 @@ export function lossesOf(target: Target): readonly string[] {
       : `${node} is furthest ahead`;
   return [
     `Promoting ${group} on ${node} may lose ${mayLoseOf(target)}.`,
-    ...(latestWriteMs === undefined ? [] : [`Its last commit is of ${momentText(latestWriteMs)}.`]),
+    ...(latestWriteMs === undefined ? [] : [`Its last commit was at ${momentText(latestWriteMs)}.`]),
     ...copies.flatMap((one) =>
       positionText(one) === undefined ? [] : `${one.node} is at ${positionText(one)}.`,
     ),
     ...blocked.map(
       (one) =>
-        `The data on ${one} cannot be compared with the others, and may have writes that no other copy has.`,
+        `The data on ${one} cannot be compared with the others, and may have writes that no other replica has.`,
     ),
     ...(best === undefined || position === undefined || blocked.length > 0
       ? []
-      : [`Of the copies that answer, ${furthest}.`]),
+      : [`Of the reachable replicas, ${furthest}.`]),
     ...(missing.length === 0
       ? []
       : [
-          `Make sure that ${missing.join(" and ")} ${missing.length > 1 ? "are" : "is"} off: a primary that still runs there accepts writes that are lost too.`,
+          `Make sure that ${missing.join(" and ")} ${missing.length > 1 ? "are" : "is"} powered off. A primary that still runs there would accept writes that are lost too.`,
         ]),
-    `All other copies are replaced with that of ${node}${kept && `; that on ${kept} only by \`systole recopy\``}. Each keeps its former data, or waits if it has no room for that.`,
+    `All other replicas are rebuilt from ${node}${kept && ` (on ${kept} only when you run \`systole recopy\`)`}. Each keeps its old data, or waits if it has no room for that.`,
   ];
 }
 
 export function whyNotCopied({ replication: { group, primary, why }, copy }: Target): string | undefined {
   if (primary === undefined) return `${group} has no primary to copy from: ${why}`;
   if (primary === copy.node)
-    return `${primary} has the primary of ${group}; ${advised`systole move ${group}`} makes it a standby`;
+    return `${primary} is the primary of ${group}; ${advised`systole move ${group}`} makes it a replica`;
   return copy.state === "stopped" ? `${copyText(group, copy)}; \`systole status\` says why` : undefined;
 }

@@ -13,7 +13,7 @@ export const replicas: Plugin = definePlugin({
     host.provide(CommandLine, "replicas", {
       useValue: {
         commands,
-        examples: { "recopy db bravo": "replace the data of a standby with the primary's" },
+        examples: { "recopy db bravo": "rebuild a replica from the primary's data" },
       },
     });
     host.provide(

@@ -44,11 +44,11 @@ export function promote(
     const isAccepted =
       options.acceptLoss === true ||
       (canAsk(machine, options) && (await agrees(machine, "Accept that loss?")));
-    if (!isAccepted) return { ...unchanged("to go on, add --accept-loss"), details: { mayLose } };
+    if (!isAccepted) return { ...unchanged("to continue, add --accept-loss"), details: { mayLose } };
     const answer = await order(machine, "promote", target, options);
     if (!answer.ok) return answer;
     const result = target.isDisabled
-      ? done(`the copy on ${to} is the one that counts; ${advised`systole enable ${group}`} starts it`)
+      ? done(`the cluster will use the data on ${to}; ${advised`systole enable ${group}`} starts it`)
       : await follow(machine, target, isServing, `${group} is promoted on ${to}`, options, terminal);
     return { ...result, details: { mayLose } };
   };
@@ -93,7 +93,7 @@ export function recopy(
       machine,
       target,
       follows,
-      `${copy.node} has a new copy of ${group}, and follows`,
+      `${copy.node} has a new replica of ${group}, which follows the primary`,
       options,
       terminal,
     );
@@ -179,7 +179,7 @@ async function follow(
     if (atMs >= untilMs)
       return {
         ok: false,
-        reason: `${text}; it goes on, and \`systole status\` shows it`,
+        reason: `${text}; it continues, and \`systole status\` shows it`,
         changed: true,
         mayStillHappen: true,
       };

@@ -90,7 +90,7 @@ export async function restartCopies(
     const notCopied = await sync?.whyNotCopied(group, [primary, ...standbys], context, signal);
     if (notCopied !== undefined)
       throw new StepFailure(
-        `the files of ${group} are not on all standbys: ${notCopied}; ${advised`systole diff ${group}`} compares them, and ${advised`systole sync ${group}`} copies them now`,
+        `the files of ${group} are not on all replicas (${notCopied}); run ${advised`systole sync ${group}`} to copy them now`,
       );
     const busy = await whyBusy(context, { mends: true });
     if (busy !== undefined || underWay(context).has(group))
@@ -98,7 +98,7 @@ export async function restartCopies(
     const behind = running.find((copy) => !isInStep(copy));
     if (behind !== undefined)
       throw new StepFailure(
-        `${copyText(group, behind)}; ${advised`systole restart ${group} --node NODE`} restarts one copy`,
+        `${copyText(group, behind)}; ${advised`systole restart ${group} --node NODE`} restarts one instance`,
       );
     begin();
     underWay(context).add(group);
@@ -176,7 +176,7 @@ class RollingRestart {
     }
     return {
       ok: true,
-      reason: `${group} was restarted on ${nodes.join(", ")}; ${this.now().primary} has the primary`,
+      reason: `${group} was restarted on ${nodes.join(", ")}; ${this.now().primary} is the primary`,
     };
   }
 
@@ -208,7 +208,7 @@ class RollingRestart {
     const { group } = this.before;
     const { record } = this.context.handle.status().policy;
     const [to] = successorsOf(this.now(), record);
-    if (to === undefined) throw new StepFailure(`no standby can take over, so ${node} was not restarted`);
+    if (to === undefined) throw new StepFailure(`no replica can take over, so ${node} was not restarted`);
     const earlier = record?.wishes.find((wish) => wish.kind === "move" && wish.group === group);
     // It expires if this daemon dies.
     const wish = { kind: "move", group, node: to, forMs: this.timeoutMs } as const;

@@ -170,7 +170,7 @@ async function applied(
   const notes = [
     ...(unknown.length > 0 ? [unitNote(unknown)] : []),
     ...[...proposals, ...copies].flatMap((one) => one.notes),
-    ...(database?.proposal === undefined ? [] : [`the other nodes get a copy of ${database.resource}`]),
+    ...(database?.proposal === undefined ? [] : [`the other nodes get a replica of ${database.resource}`]),
   ];
   return { text, copies, answer: await change.apply(text, notes, true, check) };
 }
@@ -236,7 +236,7 @@ async function withPrimary(
     if (limit.aborted) return failed(`${addressGroup} does not run: ${cause}`);
   }
   const primary = primaryAmong(await copiesOf(machine, runDir, resource));
-  const reason = `${group} added: ${primary} has the primary, and \`systole status\` shows how far the copies are`;
+  const reason = `${group} added: ${primary} is the primary, and \`systole status\` shows the progress of the replicas`;
   return { ok: true, changed: true, reason };
 }
 

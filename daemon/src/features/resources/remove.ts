@@ -71,7 +71,7 @@ async function replicatedAmong(
 async function dataNote(machine: Machine, resource: string, { runDir }: RemoveOptions): Promise<string> {
   const { copiesOf, primaryAmong } = await loadCopies();
   const primary = primaryAmong(await copiesOf(machine, runDir, resource)) ?? "the node of the last primary";
-  return `${resource} stops, and every node keeps its data; to go on without the cluster, start it on ${primary}`;
+  return `${resource} stops, and every node keeps its data; to continue without the cluster, start it on ${primary}`;
 }
 
 /** By each name of the command line: the resources that it means. A group hides a resource of its name, except after an option. */

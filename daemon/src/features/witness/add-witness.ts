@@ -185,7 +185,7 @@ function whatIsMissing(
   if (agreement === undefined) return undefined;
   // An odd number of nodes has no tie to break.
   if (agreement.by !== "consensus" || (nodeCount % 2 === 0 && agreement.voters.length <= nodeCount))
-    return "it does not vote on the cluster record yet; `systole record` shows why";
+    return "it does not vote on the cluster state yet; `systole record` shows why";
   const unsafe = replication.find(({ isFailoverSafe }) => !isFailoverSafe);
   return unsafe && `${unsafe.group} cannot fail over yet: ${unsafe.why}`;
 }

@@ -37,7 +37,7 @@ const longestLease = (): Option =>
 export const commands: Commands = (program, terminal, machine) => {
   const witness = program
     .command("witness")
-    .description("run a witness: it decides which of two nodes may serve when they cannot hear each other")
+    .description("run a witness: it decides which of two nodes may serve when they cannot reach each other")
     .helpCommand(false)
     .option("--listen <host:port>", "address and port to listen on; required")
     .option("--store <dir>", "directory that keeps leases across restarts; required")
@@ -70,7 +70,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .option("--endpoint <url>", "server of the bucket; default: AWS_ENDPOINT_URL, or Amazon S3")
     .option("--region <name>", "region of the bucket; default: AWS_REGION, or what the server says")
     .option("--ca <file>", "authority that has signed the certificate of the witness, in PEM")
-    .option("--force", "replace the daemons even if deadtime is so short that groups may restart")
+    .option("--force", "restart the daemons even if deadtime is so short that groups may restart")
     .action(async (url: string, options: AddWitnessOptions) =>
       (await import("./add-witness.js")).addWitness(machine, url, options, terminal),
     );

@@ -86,7 +86,7 @@ function warnOfNone(
   const remedy = guard === "off" ? "`guard: auto` below `addresses` in systole.yaml, or " : "";
   const meant = "`addresses: { lease: off, guard: off }` in systole.yaml to accept that";
   const longer = writtenIn === "ha.cf" ? `deadtime ${least}ms` : `deadtime: ${least}ms`;
-  const message = `with deadtime ${formatMs(timings.deadMs)}, the addresses of a daemon that stands still cannot be removed before another node takes them over, so two nodes may have the same address for a moment; write ${remedy}\`${longer}\` or more, or ${meant}`;
+  const message = `with deadtime ${formatMs(timings.deadMs)}, the virtual IPs of a stalled daemon cannot be removed before another node takes them over, so two nodes may have the same VIP for a moment; write ${remedy}\`${longer}\` or more, or ${meant}`;
   problems.warning(times.deadtime?.at ?? WHOLE_FILE, "deadtime.no-lease", message);
 }
 
@@ -103,10 +103,10 @@ function checkWritten(leaseMs: number, timings: MembershipTimings, at: Position,
   if (leaseMs % SECOND_MS !== 0) problem("is not possible, because the kernel counts whole seconds");
   else if (leaseMs < shortest)
     problem(
-      `is shorter than twice keepalive (${formatMs(timings.keepaliveMs)}), so the address would be lost when one renewal is late`,
+      `is shorter than twice keepalive (${formatMs(timings.keepaliveMs)}), so the virtual IP would be removed when one renewal is late`,
     );
   else if (leaseMs > longest)
     problem(
-      `is too long for deadtime ${formatMs(timings.deadMs)}: the kernel may remove the address ${formatMs(KERNEL_LATE_MS + MARGIN_MS)} late, when another node already has it`,
+      `is too long for deadtime ${formatMs(timings.deadMs)}, because the kernel may remove the virtual IP ${formatMs(KERNEL_LATE_MS + MARGIN_MS)} late, when another node already has it`,
     );
 }

@@ -60,7 +60,7 @@ export function checkArbiter(
       writtenIn === "systole.yaml" && policyOf(settings) === "placement",
       "`policy: placement`, in a systole.yaml that is the whole configuration",
     ],
-    [security?.mode === "enforce", "sealed frames; run `systole keys seal`"],
+    [security?.mode === "enforce", "encrypted traffic; run `systole keys seal`"],
     [quorum.includes("majority"), "the quorum `majority`; `systole invite` adds it"],
     [
       waitForAll !== true && lastManStanding !== true,

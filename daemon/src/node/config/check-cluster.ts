@@ -142,7 +142,7 @@ function checkNotOfPeer(
 ): void {
   const medium = media.find((one) => one.kind === "ucast" && one.address === address);
   if (medium === undefined) return;
-  const message = `${address} is the address of a node in line ${medium.at.line}; use an address that only the cluster has`;
+  const message = `${address} is the address of a node in line ${medium.at.line}; choose an unused address for the virtual IP`;
   problems.warning(word, "address.own", message);
 }
 
@@ -159,7 +159,7 @@ function checkResolved(
   }
   if (resolution.address === undefined) return;
   if (facts.isOwnAddress(resolution.address, resolution.interface)) {
-    const message = `${resolution.address} is the own address of this machine, which no other node can take over; use an address that only the cluster has`;
+    const message = `${resolution.address} is the own address of this machine, which no other node can take over; choose an unused address for the virtual IP`;
     problems.warning(word, "address.own", message);
   }
   const zone = isLinkLocal(resolution.address) ? resolution.interface : undefined;
@@ -168,7 +168,7 @@ function checkResolved(
   if (earlier === undefined) {
     addresses.set(resolution.address, [...uses, { word, zone }]);
   } else if (!isReported || earlier.text !== word.text) {
-    const message = `the address ${resolution.address} is already in line ${earlier.line}; delete one of the two`;
+    const message = `the virtual IP ${resolution.address} is already in line ${earlier.line}; delete one of the two`;
     problems.error(word, "haresources.address-repeated", message);
   }
 }

@@ -167,7 +167,8 @@ export function isReadable(line: string, lineNumber: number, problems: Problems)
   }
   const foreign = FOREIGN_BLANK.exec(line);
   if (foreign !== null) {
-    const message = "this is a special blank, such as web pages have; type an ordinary space instead";
+    const message =
+      "this is a special space character, as found on web pages; type an ordinary space instead";
     problems.error({ line: lineNumber, column: foreign.index + 1 }, "file.control-character", message);
     return false;
   }

@@ -255,7 +255,7 @@ function promotionText(promotable: NonNullable<GroupYaml["promotable"]>): string
   return [
     `${promoted} promoted`,
     ...(perNode === undefined ? [] : [`at most ${perNode} on a node`]),
-    ...(commitsAlone === undefined ? [] : [commitsAlone ? "commits alone" : "commits need a standby"]),
+    ...(commitsAlone === undefined ? [] : [commitsAlone ? "commits alone" : "commits need a replica"]),
     ...(prefer === undefined ? [] : [`prefer ${preferText(prefer)}`]),
     ...(never === undefined ? [] : [`never on ${never.join(", ")}`]),
     ...rules.map(ruleText),

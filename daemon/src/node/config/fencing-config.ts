@@ -199,7 +199,7 @@ export function checkStonith(
 // With two nodes and no quorum, the node that runs the groups fences first, and it may be the one that has lost the network.
 
 const UNGUIDED =
-  "without a ping node or a quorum, a node that has lost its network fences the healthy node, and then no node serves; add a ping node to the media, or a `quorum` to systole.yaml";
+  "without a ping node or a quorum, a node that has lost its network fences the healthy node, and then no node serves; add a ping node to `media`, or a `quorum` to systole.yaml";
 
 function isUnguided(
   { nodes, pings }: Pick<ClusterSettings, "nodes" | "pings">,

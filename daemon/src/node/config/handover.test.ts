@@ -7,7 +7,7 @@ import { parseSystoleYaml } from "./systole-yaml/parse-systole-yaml.js";
 it.each([
   ["", "", /^$/],
   ["", "constraints: [{ apart: [web, other] }]", /^web is named in a constraint/],
-  [", clone: {}", "", /^web has copies already/],
+  [", clone: {}", "", /^web is already a clone/],
   ["", "resources: { nginx: { handover: false } }", /^web has `handover: false` for nginx/],
 ])("warns of `warm: true` only where it has no effect: %s%s", (keys, more, said) => {
   const { value } = parseSystoleYaml(

@@ -27,8 +27,8 @@ export function checkHandovers(
     const fstype = parameters?.["fstype"] ?? meaning.parameters?.["fstype"];
     const mount = { args, parameters: typeof fstype === "string" ? { fstype } : {} };
     if (!(DISK.test(type) || ADDRESS.test(type)) || isShared(mount)) continue;
-    const instead = ADDRESS.test(type) ? ", or write the address as ADDRESS/PREFIX/INTERFACE" : "";
-    const message = `${type} must never run on two nodes, which a handover would do; delete \`handover: true\`${instead}`;
+    const instead = ADDRESS.test(type) ? ", or write the virtual IP as ADDRESS/PREFIX/INTERFACE" : "";
+    const message = `${type} must never run on two nodes, which this would allow during a switchover; delete \`handover: true\`${instead}`;
     problems.error(place("resources", name, "handover"), "yaml.contradiction", message);
   }
 }
@@ -51,7 +51,7 @@ export function checkWarmGroups(
     const service = members.find((one) => meanings.get(one)?.agent !== "ipaddr");
     const why = [
       constrained.has(name) && "is named in a constraint, so it may not be able to run on the next node",
-      (clone ?? promotable) !== undefined && "has copies already",
+      (clone ?? promotable) !== undefined && "is already a clone",
       service !== undefined &&
         resources[service]?.handover === false &&
         `has \`handover: false\` for ${service}`,
@@ -93,7 +93,7 @@ export function plannedMoves(
       const note =
         whyAddressesCut(model) ??
         (address &&
-          `cuts connections, because this node cannot hand ${writtenName(address.name)} over; see the warning above`);
+          `drops connections, because this node cannot hand ${writtenName(address.name)} over; see the warning above`);
       return note === undefined
         ? { ...cut, keepsConnections: true, note: "keeps connections" }
         : { ...cut, note };
@@ -103,13 +103,13 @@ export function plannedMoves(
       return {
         ...cut,
         resource,
-        note: `cuts connections, because only Systole's own agent hands an address over; write ${resource} as ADDRESS/PREFIX/INTERFACE`,
+        note: `drops connections, because only the built-in agent can hand over a virtual IP; write ${resource} as ADDRESS/PREFIX/INTERFACE`,
       };
     if (model.resources.some(({ name, promotable }) => name === unable.name && promotable !== undefined))
       return {
         ...cut,
         resource,
-        note: `is a switchover: connections end when ${resource} is demoted, and the address moves after that`,
+        note: `ends connections when ${resource} is demoted, and moves the virtual IP after that`,
       };
     const isBefore =
       group.resources.slice(group.resources.indexOf(unable)).some(isAddress) &&
@@ -118,7 +118,7 @@ export function plannedMoves(
       ? `all connections, because ${resource}`
       : `the connections that need ${resource}, which`;
     const remedy = "if it may run on two nodes for a moment, set `handover: true` for it";
-    return { ...cut, resource, note: `cuts ${which} must stop first; ${remedy}` };
+    return { ...cut, resource, note: `drops ${which} must stop first; ${remedy}` };
   });
 }
 
@@ -149,5 +149,5 @@ function whyAddressesCut({ plugins }: ClusterModel): string | undefined {
   const settings = plugins.find(({ use }) => use === "agent-ipaddr")?.with;
   const { cloud, drainMs } = isRecord(settings) ? settings : {};
   if (cloud !== undefined) return "refuses no new connection, but the cloud cuts those that are open";
-  return drainMs === 0 ? "cuts connections, because `addresses.drain` is 0s" : undefined;
+  return drainMs === 0 ? "drops connections, because `addresses.drain` is 0s" : undefined;
 }

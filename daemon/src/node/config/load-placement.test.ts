@@ -175,7 +175,7 @@ describe("`isolation` and `no-quorum`", () => {
     ],
     [
       "defaults: { no-quorum: stop }\n",
-      "8:13 yaml.no-quorum: no-quorum is stop, so a node that hears no peer would never serve; set a `quorum`, add a ping node to the media, or write isolation: hold",
+      "8:13 yaml.no-quorum: no-quorum is stop, so a node that reaches no peer would never serve; set a `quorum`, add a ping node to `media`, or write isolation: hold",
     ],
     [
       `${QUORUM}defaults: { no-quorum: freeze }\n`,
@@ -191,22 +191,22 @@ describe("a clone", () => {
     [
       "an address",
       "groups: { web: { resources: [192.0.2.9/24/eth0], clone: {} } }",
-      "7:30 yaml.contradiction: web runs on several nodes, which would all have the address 192.0.2.9; put the address into another group",
+      "7:30 yaml.contradiction: web runs on several nodes, which would all have the virtual IP 192.0.2.9; put the VIP into another group",
     ],
     [
       "a service that can run only once on a node",
       `${WEB}, clone: { per-node: 2 } } }`,
-      "7:30 yaml.contradiction: nginx can run only once on a node, but line 7 requires 2 copies; write a separate group for each copy",
+      "7:30 yaml.contradiction: nginx can run only once on a node, but line 7 requires 2 instances; write a separate group for each instance",
     ],
     [
       "a copy whose name another resource has",
       "groups: { a: { resources: [x], clone: { per-node: 2 } }, b: { resources: [x.2] }, a@bravo: { resources: [y] } }\nresources: { x: { agent: acme }, x.2: { agent: acme }, y: { agent: acme } }",
-      '7:75 yaml.duplicate: "x.2" is the name of a copy of a, in line 7; choose another name',
+      '7:75 yaml.duplicate: "x.2" is the name of an instance of a, in line 7; choose another name',
     ],
     [
       "more than 1000 copies in all",
       "groups: { a: { resources: [x], clone: { per-node: 100 } }, b: { resources: [y], clone: { per-node: 99 } }, c: { resources: [z], clone: { per-node: 99 } }, d: { resources: [w], clone: { per-node: 99 } } }\nresources: { w: { agent: acme }, x: { agent: acme }, y: { agent: acme }, z: { agent: acme } }",
-      "7:11 yaml.invalid-value: the groups have 1191 copies on 3 nodes, 300 of them of a, and 1000 are possible; put services that run on every node into one group, or let systemd run them",
+      "7:11 yaml.invalid-value: the groups have 1191 instances on 3 nodes, 300 of them of a, and 1000 are possible; put services that run on every node into one group, or let systemd run them",
     ],
   ])("cannot have %s", (_what, rest, first) => {
     expect(problemsOf(load(`${rest}\n`))[0]).toBe(first);

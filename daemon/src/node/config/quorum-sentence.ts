@@ -8,6 +8,21 @@ export function hasQuorum({ providers }: ClusterModel): boolean {
   return (providers.quorums ?? []).length > 0;
 }
 
+/** Whether the quorum is one such as a witness or etcd, which grants to only one side of a partition. */
+function isOutsideVote(quorum: string): boolean {
+  return !/^(majority|ping|mqtt:.*)$/.test(quorum);
+}
+
+/** Whether the cluster has two members, and nothing that decides between them. */
+export function lacksThirdVote(model: ClusterModel): boolean {
+  const { twoNodes, tieBreaker } = majoritySettings(model.plugins);
+  const decider = twoNodes ?? tieBreaker;
+  const asked = typeof decider === "object" && "quorum" in decider ? [decider.quorum] : [];
+  return (
+    namesOfMembers(model).length === 2 && ![...(model.providers.quorums ?? []), ...asked].some(isOutsideVote)
+  );
+}
+
 const NO_FAILOVER =
   "switch over, but do not fail over by themselves: add a witness (`systole witness add`) or a third node";
 
@@ -21,7 +36,7 @@ export function failoverSentence(model: ClusterModel, hasConsensus: boolean): st
   const failsOver =
     hasConsensus || (namesOfMembers(model).length === 2 ? isFenced : providers.quorums?.includes("majority"));
   if (failsOver === true)
-    return `If the primary fails, a standby takes over by itself. ${quorumSentence(model)}`;
+    return `If the primary fails, a replica takes over automatically. ${quorumSentence(model)}`;
   return nodes.length === 2
     ? `Two nodes ${NO_FAILOVER}.`
     : `Without a majority as their quorum, the ${nodes.length} nodes switch over, but do not fail over by themselves; docs/partitions.md shows how to add one.`;
@@ -33,20 +48,18 @@ export function quorumSentence(model: ClusterModel): string {
   const { twoNodes, tieBreaker, weights = {} } = majoritySettings(plugins);
   const count = namesOfMembers(model).length;
   const hasDevice = typeof tieBreaker === "object" && !Array.isArray(tieBreaker);
-  const isDecided = quorums.some((name) => !/^(majority|ping|mqtt:.*)$/.test(name));
+  const isDecided = quorums.some(isOutsideVote);
   const hasVotes = quorums.includes("majority");
   if (nodes.length === 1) {
     const two =
-      twoNodes === undefined
-        ? ""
-        : ` Two nodes may both serve while they cannot hear each other; ${THIRD_VOTE}.`;
+      twoNodes === undefined ? "" : ` Two nodes may both serve during a network partition; ${THIRD_VOTE}.`;
     return `With one node nothing can take over.${two}`;
   }
   const risk = fenceDevices.length > 0 ? "each tries to fence the other" : "both may serve";
   if (count === 2 && !isDecided && (twoNodes !== undefined || !hasVotes))
-    return `With two nodes either can fail, but ${risk} while they cannot hear each other; ${THIRD_VOTE}.`;
+    return `With two nodes either can fail, but ${risk} during a network partition; ${THIRD_VOTE}.`;
   if (!hasVotes && !isDecided)
-    return `The ${count} nodes have no quorum, so several may serve while they cannot hear each other; docs/partitions.md shows how to add one.`;
+    return `The ${count} nodes have no quorum, so several may serve during a network partition; docs/partitions.md shows how to add one.`;
   if (!hasVotes) return `The quorum ${quorums.join(" and ")} decides which of the ${count} nodes may serve.`;
   if (count === 2 && !hasDevice)
     return `Two nodes have no majority, so the failure of one can stop the other; ${THIRD_VOTE}.`;

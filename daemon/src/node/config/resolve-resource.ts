@@ -123,7 +123,7 @@ function resolveAddress(text: string, lookup: ResourceLookup): Resolution {
 /** An address is the only argument, whatever `::` it contains. */
 function resolveSoleAddress(words: readonly string[], lookup: ResourceLookup): Resolution {
   if (words.length <= 1) return resolveAddress(words[0] ?? "", lookup);
-  const message = `an address has no further arguments; write a single one, such as ${ADDRESS_FORM}`;
+  const message = `a virtual IP takes no further arguments; write a single one, such as ${ADDRESS_FORM}`;
   return { ok: false, code: "resource.address-invalid", message };
 }
 
@@ -194,7 +194,7 @@ function notFound(
       ? "install its package, or put an executable script there"
       : `did you mean "${nearest}"?`;
   const where = tried.map((kind) => places[kind]).join(", ");
-  const message = `there is no agent for "${text}"; searched for ${name} in ${where}; ${advice}`;
+  const message = `there is no agent for "${text}" (searched for ${name} in ${where}); ${advice}`;
   return { ok: false, code: "resource.not-found", message };
 }
 
@@ -299,7 +299,7 @@ function invalidOcfName(message: string): Resolution {
 
 function ocfAgentNotFound(text: string, provider: string, type: string, lookup: ResourceLookup): Resolution {
   const providers = lookup.namesIn(lookup.ocfDirectory);
-  const message = `there is no agent for "${text}": there is no `;
+  const message = `there is no agent for "${text}", because there is no `;
   const advice = "install its package (Debian has most agents in resource-agents)";
   const answer = (reason: string): Resolution => {
     return { ok: false, code: "resource.not-found", message: `${message}${reason}` };
@@ -336,9 +336,14 @@ function resolveUnit(text: string, lookup: ResourceLookup, listed: readonly stri
     lookup.namesIn("/run/systemd").includes("system") &&
     lookup.isExecutableFile(join(lookup.initDirectory, unit.replace(/\.service$/, "")));
   if (!files.has(unit) && !files.has(templateOf(unit)) && !isGenerated()) {
-    const services = [...files].filter((file) => file.endsWith(".service"));
-    const hint = didYouMean(unit, services) || "; install its package";
-    const message = `there is no agent for "${text}": there is no ${unit} in ${lookup.unitDirectories.join(", ")}${hint}`;
+    // The common suffix would make any two short names look alike.
+    const services = [...files].flatMap((file) => /^(.+)\.service$/.exec(file)?.[1] ?? []);
+    const nearest = nearestWord(unit.replace(/\.service$/, ""), services);
+    const advice =
+      nearest === undefined
+        ? "install it and its program, then run this command again"
+        : `did you mean "${nearest}.service"?`;
+    const message = `the unit ${unit} is not installed on this machine; ${advice}`;
     return { ok: false, code: "resource.not-found", message };
   }
   return { ok: true, agent: "systemd", args: [unit], resolvesTo: `systemd:${unit}` };
@@ -394,7 +399,7 @@ export function parseAddressResource(text: string): AddressResource {
   const [address = "", bits, third, fourth] = parts;
   const family = isIP(address);
   if (family === 0) return invalidAddress(`"${address}" is not an IP address; write e.g. ${ADDRESS_FORM}`);
-  if (parts.length > 4) return invalidAddress(`the address has too many slashes; write ${ADDRESS_FORM}`);
+  if (parts.length > 4) return invalidAddress(`the virtual IP has too many slashes; write ${ADDRESS_FORM}`);
   const most = family === 4 ? 32 : 128;
   const prefix = bits === undefined || /^\d{1,3}$/.test(bits) ? Number(bits ?? most) : prefixOfMask(bits);
   if (prefix === undefined || prefix > most || prefix === 0) {

@@ -63,7 +63,7 @@ export function checkSealing(
   for (const node of missing) {
     const advice = `copy ${node}.pub from ${node} to ${choice.directory}`;
     if (known.revoked.some((one) => one.node === node)) {
-      const message = `the key of ${node} is revoked, so this node does not hear it; delete the node, or let it join with ${advised`systole node replace ${node}`}`;
+      const message = `the key of ${node} is revoked, so this node ignores it; delete the node, or let it join with ${advised`systole node replace ${node}`}`;
       problems.warning(at, "keys.missing", message);
     } else if (choice.mode === "receive-only")
       problems.warning(
@@ -75,7 +75,7 @@ export function checkSealing(
       problems.error(
         at,
         "keys.missing",
-        `the key of ${node} is missing, so this node could not read its messages; ${advice}, or write \`mode: receive-only\``,
+        `the key of ${node} is missing, so this node could not decrypt its packets; ${advice}, or write \`mode: receive-only\``,
       );
   }
 }

@@ -87,7 +87,7 @@ describe("a deadtime below 500 ms", () => {
     [FAST, { ...physical, processors: () => 1 }, "one processor"],
     [`serial /dev/ttyS0\n${FAST}`, physical, "serial line"],
   ])("is reported where delays are normal", (text, facts, reason) => {
-    expect(warned(text, facts)).toContain("deadtime.unsuitable: deadtime 100 ms is not suitable here");
+    expect(warned(text, facts)).toContain("deadtime.unsuitable: deadtime 100 ms is too short here");
     expect(warned(text, facts)).toContain(reason);
   });
 

@@ -93,7 +93,7 @@ export function checkFastTimes(
   const reasons = [
     ...(facts.isVirtual() ? ["this is a virtual machine, which its host can pause for longer"] : []),
     ...(facts.processors() < 2 ? ["this machine has one processor, which any program can keep busy"] : []),
-    ...(serialPorts.length > 0 ? ["a serial line is too slow for so many status messages"] : []),
+    ...(serialPorts.length > 0 ? ["a serial line is too slow for so many heartbeats"] : []),
     ...(brokers.length > 0 ? ["messages through an MQTT broker can take longer"] : []),
     ...(plugins.some((name) => /quorum-(witness|etcd)$/.test(name))
       ? ["a node stops its groups unless the witness or etcd answers within about a quarter of it"]
@@ -101,7 +101,7 @@ export function checkFastTimes(
     ...(resources > deadMs ? [`a step for ${resources} resources can take longer`] : []),
   ];
   if (reasons.length === 0) return;
-  const message = `deadtime ${formatMs(deadMs)} is not suitable here: ${reasons.join("; ")}. Groups will move although no node has failed; write 500 ms or more, or use another preset`;
+  const message = `deadtime ${formatMs(deadMs)} is too short here (${reasons.join("; ")}), so groups will move although no node has failed. Write 500 ms or more, or use another preset`;
   problems.warning(times.deadtime?.at ?? WHOLE_FILE, "deadtime.unsuitable", message);
 }
 
@@ -145,7 +145,7 @@ export const PRESETS: Readonly<Record<PresetName, Preset>> = {
       maxRetransmitDelayMs: 250,
     },
     reason:
-      "your own machines on one switch. A busy machine is late by a tenth of a second; a node is dead after ten lost status messages",
+      "your own machines on one switch. A busy machine is late by a tenth of a second; a node is offline after ten missed heartbeats",
   },
   vm: {
     times: {
@@ -167,7 +167,7 @@ export const PRESETS: Readonly<Record<PresetName, Preset>> = {
       maxRetransmitDelayMs: 500,
     },
     reason:
-      "machines of a cloud provider. They and their network can pause for seconds, and moving an address takes seconds too",
+      "machines of a cloud provider. They and their network can pause for seconds, and moving a virtual IP takes seconds too",
   },
   wan: {
     times: {

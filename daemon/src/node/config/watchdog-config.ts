@@ -43,13 +43,13 @@ export function checkWatchdog(
     );
   }
   if (membership !== "heartbeat") {
-    const message = `fencing by watchdog or shared disk needs each node to hear all others, which the membership ${membership} does not do; delete this key`;
+    const message = `fencing by watchdog or shared disk needs each node to monitor all others, which the membership ${membership} does not do; delete this key`;
     problems.error(place("membership"), "watchdog.unsafe", message);
   }
   if (!byQuorum) return;
   if (quorum.every((name) => GRANTS_TO_BOTH.test(name))) {
     const both = quorum.length === 0 ? "without a quorum" : `with the quorum ${quorum.join(" and ")}`;
-    const message = `${both} both sides of a cut could serve, and each would count the other as fenced; add a witness, or with three nodes the quorum majority. A ping node is not enough`;
+    const message = `${both} both sides of a network partition could serve, and each would count the other as fenced; add a witness, or with three nodes the quorum majority. A ping node is not enough`;
     problems.error(place("fencing", "watchdog"), "watchdog.unsafe", message);
   }
   const pair = plugins.findIndex(

@@ -101,7 +101,7 @@ const Step = v.object({
   starts: optional(v.array(v.string()), "with `restart`: resources, in the order in which they start again"),
   handover: optional(
     v.literal(true),
-    "with `stop` and `start`: both are one planned move, in which connections are kept",
+    "with `stop` and `start`: both are one switchover, in which connections are kept",
   ),
   why: v.string(),
 });
@@ -170,7 +170,7 @@ export const KeyDocument = v.object({
   mode: Mode,
   own: v.object({
     node: v.string(),
-    keys: described(v.array(v.string()), "the sealing key first"),
+    keys: described(v.array(v.string()), "the encryption key first"),
     step: v.picklist(["steady", "add", "activate"]),
     waitsFor: described(v.array(v.string()), "nodes that do not have the new key yet"),
   }),
@@ -213,7 +213,7 @@ export const ControlResponse = v.union([
     build: v.optional(v.object({ runtime: v.string(), files: byName(v.string()) })),
     reason: v.optional(v.string()),
     changed: optional(v.boolean(), "false: everything was as requested already"),
-    ticket: optional(v.unknown(), "of an `apply` that goes on while the daemon is replaced"),
+    ticket: optional(v.unknown(), "of an `apply` that continues while the daemon restarts"),
     resultFollows: optional(v.literal(true), "the result is sent when the daemon has stopped"),
     status: v.optional(StatusDocument),
     fence: v.optional(FenceDocument),

@@ -37,8 +37,7 @@ import {
 import { claimSocket, type Release } from "./socket-claim.js";
 
 const NO_ATTRIBUTES = "the policy of this cluster has no attributes";
-const NOT_SEALED =
-  "this node does not seal its messages, it only signs them; to seal them, run `systole keys seal`";
+const NOT_SEALED = "this node only signs its packets; to encrypt them, run `systole keys seal`";
 /** How long `close` waits for pending answers. */
 const CLOSE_GRACE_MS = 1000;
 
@@ -131,7 +130,7 @@ export class ControlServer {
 
   private mayFollow(): ControlResponse | undefined {
     if (this.options.events === undefined)
-      return failure("refused", "this daemon keeps no journal, so events cannot be followed");
+      return failure("refused", "this daemon keeps no event log, so events cannot be followed");
     if (this.followers < MAX_FOLLOWERS) return undefined;
     return failure(
       "busy",

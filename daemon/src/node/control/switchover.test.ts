@@ -40,7 +40,7 @@ describe("requests about a replicated resource", () => {
     { command: "move", group: "db" },
   ])("do not end the primary without a successor: %j", (operation) => {
     expect(judged(operation, UNREADY)).toEqual({
-      refused: expect.stringContaining("no standby can take db over"),
+      refused: expect.stringContaining("no replica can take db over"),
     });
     expect(judged(operation)).not.toHaveProperty("refused");
   });

@@ -40,9 +40,9 @@ function moved(request: Extract<OperatorRequest, { readonly kind: "move" }>, kno
   // Placement says why a copy is stopped, and which nodes there are.
   const isUnfit = copy !== undefined && !copy.mayLead && to !== primary && copy.state !== "stopped";
   if (primary === undefined && (to === undefined || isUnfit))
-    return { refused: `${group} has no primary: ${why}; \`systole status\` says what to do` };
+    return { refused: `${group} has no primary (${why}); \`systole status\` says what to do` };
   if (isUnfit) return { refused: `${group} cannot be promoted on ${to}: ${whyUnfit(group, copy)}` };
-  if (to === undefined) return { refused: whyNoSuccessor(replication, known) ?? `${group} has no standby` };
+  if (to === undefined) return { refused: whyNoSuccessor(replication, known) ?? `${group} has no replica` };
   return { ...request, group, to };
 }
 
@@ -72,7 +72,7 @@ function whyNoSuccessor(replication: Replication, { policy }: Known): string | u
   const reasons = copies
     .filter(({ node }) => node !== primary)
     .map((copy) =>
-      copy.mayLead ? `an operator has banned the copy on ${copy.node}` : whyUnfit(group, copy),
+      copy.mayLead ? `an operator has banned the replica on ${copy.node}` : whyUnfit(group, copy),
     );
-  return `no standby can take ${group} over from ${primary} now: ${reasons.join("; ")}; to stop it all the same, run ${advised`systole disable ${group}`}`;
+  return `no replica can take ${group} over from ${primary} now (${reasons.join("; ")}). To stop it anyway, run ${advised`systole disable ${group}`}`;
 }

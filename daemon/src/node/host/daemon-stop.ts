@@ -29,23 +29,31 @@ export class StopSignals {
   }
 }
 
-/** The answer to `systole stop`, such as `web runs on bravo; alpha has stopped`. */
+/** The answer to `systole stop`, such as `web runs on bravo. alpha has stopped.`. */
 export function answerToStop(
-  { self, policy: { groups } }: ClusterStatus,
+  { self, nodes, policy: { groups } }: ClusterStatus,
   { exitCode, reason }: Awaited<ClusterHandle["done"]>,
 ): Answer {
   if (exitCode !== EXIT_CODES.ok)
     return { ok: false, reason: `the daemon has stopped, but not cleanly: ${reason}` };
   const names = [...new Set(groups.map(({ key, copyOf = key }) => copyOf))];
+  const isAlone = !nodes.some(
+    ({ name, kind, state }) => name !== self && kind === "normal" && state === "active",
+  );
+  if (isAlone && names.length > 0)
+    return {
+      ok: true,
+      reason: `Stopped ${firstOnes(names).join(", ")}. No other node is up. ${self} has stopped.`,
+    };
   const states = names.map((name) => {
     const instances = groups.filter(({ key, copyOf = key }) => copyOf === name);
     const running = instances.filter(({ owner }) => owner !== undefined && owner !== self);
-    const nodes = running.map(({ owner, state }) => (state === "started" ? owner : `${owner} (${state})`));
-    return nodes.length > 0
-      ? `${name} runs on ${nodes.join(", ")}`
-      : `${name} runs on no node now: ${instances[0]?.why}`;
+    const owners = running.map(({ owner, state }) => (state === "started" ? owner : `${owner} (${state})`));
+    return owners.length > 0
+      ? `${name} runs on ${owners.join(", ")}`
+      : `${name} is not running on any node (${instances[0]?.why})`;
   });
-  return { ok: true, reason: [...firstOnes(states), `${self} has stopped`].join("; ") };
+  return { ok: true, reason: `${[...firstOnes(states), `${self} has stopped`].join(". ")}.` };
 }
 
 /** The exit code and reason after a second signal. */

@@ -142,7 +142,7 @@ export async function reap(machine: Machine, { runDir }: ReapOptions, terminal: 
   if (found.kind === "alive") {
     const pid = found.pid === undefined ? "" : `, pid ${found.pid}`;
     terminal.err.write(
-      `systole reap: no address was removed, because a daemon runs at ${path}${pid}; \`systole stop\` stops it.\n`,
+      `systole reap: no virtual IP was removed, because a daemon runs at ${path}${pid}; \`systole stop\` stops it.\n`,
     );
     return EXIT_CODES.alreadyRunning;
   }

@@ -4,7 +4,17 @@ import { offered } from "../../kit/plugins.js";
 import { ownToken } from "../../kit/token.js";
 import type { DaemonContext } from "./service.js";
 
+/** A TCP port on which a group answers on its `owner`, and to which `node` drops packets. */
+export interface BlockedPort {
+  readonly group: string;
+  readonly owner: string;
+  readonly node: string;
+  readonly port: number;
+}
+
 export interface Reachability {
+  /** For the groups that this node runs. */
+  blockedPorts(context: DaemonContext): Promise<readonly BlockedPort[]>;
   /** A warning for each group that this new node does not reach. */
   warningsFor(node: string, context: DaemonContext): Promise<readonly string[]>;
   /** For a command: a warning if the services of a group listen, but not on its addresses. */

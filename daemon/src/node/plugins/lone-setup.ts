@@ -63,7 +63,7 @@ export async function proposalsFor(
   const replicated = proposals.filter(({ isReplicated }) => isReplicated).map(({ service }) => service);
   if (replicated.length < 2) return proposals;
   throw new Error(
-    `${replicated.join(" and ")} each need an address of their own; name one, and the other later with \`systole add\``,
+    `${replicated.join(" and ")} each need a virtual IP of their own; name one, and the other later with \`systole add\``,
   );
 }
 

@@ -39,7 +39,7 @@ export async function checkOwnFiles(context: DaemonContext, { text, mayDiffer }:
     steps.length + quiet.length + (mayDiffer === "no" ? needsRestart.length + settings.length : 0);
   if (differences > 0 && mayDiffer !== "yes")
     throw new Error(
-      "its files have changes that its daemon does not use yet; `systole plan` shows them there: apply or undo them first",
+      "it has unapplied changes; see them with `systole plan` there, and apply or undo them first",
     );
 }
 

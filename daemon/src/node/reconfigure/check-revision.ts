@@ -91,7 +91,7 @@ export class RevisionCheck {
       (missing &&
         `it has no interface ${missing}; write its own name for that as \`overrides: { ${self}: { interfaces: { ${missing}: NAME } } }\``) ??
       (lost[0] &&
-        `it hears ${lost.map(({ name }) => name).join(", ")} only on ${goneLinks.join(", ")}; repair the other link first`) ??
+        `it reaches ${lost.map(({ name }) => name).join(", ")} only on ${goneLinks.join(", ")}; repair the other link first`) ??
       (await checkWritable(machine.files, directories.ha).then(() => undefined, errorText));
     return why === undefined ? [] : [why];
   }

@@ -239,7 +239,7 @@ const OTHER_ARBITER =
   "an arbiter cannot take the place of another member, or give its own to one; run `systole node delete` first";
 
 const BESIDE_HEARTBEAT =
-  "a node runs heartbeat, whose protocol does not support changes of running groups and nodes; restart one daemon after the other";
+  "a node runs heartbeat, whose protocol does not support changes of running groups and nodes; do a rolling restart of the daemons";
 
 function isPassedToPlugin(part: string, next: GoodConfig): boolean {
   const plugin = pluginOf(part);
@@ -271,7 +271,7 @@ export const BY_KEYS =
   "`systole keys seal` and `systole keys rotate` change the keys of all nodes, and `systole keys reload` reads those of this one";
 
 const NEEDS_RESTART =
-  ", which needs a restart; write it on each node, and restart one daemon after the other";
+  ", which needs a restart; write it on each node, and do a rolling restart of the daemons";
 
 function fixedProblem(part: string, running: Before, next: GoodConfig): Problem {
   const plugin = pluginOf(part);

@@ -84,9 +84,9 @@ function whyDropped(candidate: Candidate, restarting: string | undefined, facts:
     .find((report) => report?.revision === candidate.revision.id && report.state === "failed");
   if (failed !== undefined) return failed.why ?? "a node has failed on it";
   if (restarting !== undefined && !reports.has(restarting))
-    return `the new daemon of ${restarting} has not started, or is not heard; its log has the reason`;
+    return `the new daemon of ${restarting} has not started, or is unreachable; its log has the reason`;
   if (candidate.needsAll && absent.length > 0)
-    return `it needs all nodes, and ${absent.join(", ")} is not heard`;
+    return `it needs all nodes, and ${absent.join(", ")} is unreachable`;
   return whyUnserved(candidate, groups, isAtRest);
 }
 

@@ -75,7 +75,7 @@ export class NodeEdits {
     const { wasMember } = this;
     this.wasMember = Object.hasOwn(policy.record?.members ?? {}, self);
     if (!this.init.isShared()) return;
-    if (wasMember && deleted.includes(self)) void this.retire("the cluster record");
+    if (wasMember && deleted.includes(self)) void this.retire("the cluster state");
     const stale = nodes.filter(
       ({ name }) => deleted.includes(name) && !namesOfMembers(configuration.model).includes(name),
     );
@@ -139,7 +139,7 @@ export class NodeEdits {
     );
     const answer = await handle.editNodes(edit);
     if (!answer.ok || absent.length === 0) return answer;
-    return { ok: true, reason: `${answer.reason}, except ${absent.join(", ")} (not heard)` };
+    return { ok: true, reason: `${answer.reason}, except ${absent.join(", ")} (unreachable)` };
   }
 
   private async add(
@@ -318,8 +318,8 @@ export class NodeEdits {
     if (hasLeader) return undefined;
     const unheard = unheardNodes(handle.status(), this.members()).join(", ");
     return unheard === ""
-      ? "nothing was changed: the cluster record cannot be written now; `systole status` shows why"
-      : `nothing was changed: this node has no majority. It does not hear ${unheard}, which may still run and serve; restore the connection, or run the command there`;
+      ? "nothing was changed, because the cluster state cannot be written now; `systole status` shows why"
+      : `nothing was changed, because this node has no majority. It cannot reach ${unheard}, which may still be serving. Restore the connection, or run the command there`;
   }
 
   /** A node that is away learns of the change from the record, if there is consensus and the configuration is in it. */
@@ -330,7 +330,7 @@ export class NodeEdits {
     const isMajority = 2 * (all.length - gone.length - absent.length) > all.length;
     if (absent.length === 0 || (isShared && isMajority && status.policy.agreement?.by === "consensus"))
       return undefined;
-    return `nothing was changed: this needs nodes that are not heard (${absent.join(", ")}); start them, or restore the connection`;
+    return `nothing was changed, because this needs nodes that are unreachable (${absent.join(", ")}); start them, or restore the connection`;
   }
 
   private async agreeOn(

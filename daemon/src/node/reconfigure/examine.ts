@@ -207,7 +207,7 @@ async function trial(machine: Machine, { model, settingsPath }: GoodConfig): Pro
     problems.error(
       WHOLE_FILE,
       "change.trial-failed",
-      `a trial of this configuration has failed, so no node could run with it: ${failure}; report this to the authors of Systole, or of the plugin that provides the policy`,
+      `a dry run of this configuration has failed, so no node could run with it (${failure}); report this to the authors of Systole, or of the plugin that provides the policy`,
     );
   return problems.found;
 }
@@ -258,7 +258,7 @@ function endangering(
     const { code, line, column } = problem;
     if (code !== "interface.missing" && code !== "resource.unfit") return problem;
     if (!places.some((place) => place?.line === line && place?.column === column)) return problem;
-    const message = `${problem.message}. The group would stop: correct the address, or name this node under \`never\``;
+    const message = `${problem.message}. The group would stop. Correct the virtual IP, or list this node under \`never\``;
     return { ...problem, severity: "error", message };
   };
 }

@@ -60,7 +60,7 @@ async function fetchSecrets(
   }
   const [name] = Object.keys(lacking());
   if (name !== undefined)
-    throw new Error(`no node that it hears has the content of ${join(directories.ha, name)}`);
+    throw new Error(`no reachable node has the content of ${join(directories.ha, name)}`);
   for (const [one, digest] of Object.entries(revision.files)) {
     const isNew = configuration.revision?.files[one] === undefined;
     if (isNew || (await secrets.digestOf(one)) === undefined)

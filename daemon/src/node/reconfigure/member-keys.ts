@@ -95,7 +95,7 @@ export class MemberKeys {
     const directory = keyDirectoryOf(this.machine.files, this.init);
     const isKnown = (some: Entry["keys"]): boolean => known.some((key) => some?.includes(key));
     const changed = (change: string): true => (
-      this.init.log.info("key.changed", { node, change, by: "the cluster record" }),
+      this.init.log.info("key.changed", { node, change, by: "the cluster state" }),
       true
     );
     // The first record that a node sees may be older than its directory.

@@ -55,7 +55,7 @@ export function mixingOf(before: Side, after: Side): Mixing {
 }
 
 const NONE_STAYS =
-  "none of the present media stays, so the nodes would not hear each other meanwhile; add the new one with one `systole apply`, and remove the old one with the next";
+  "none of the current links remains, so the nodes could not reach each other during the change; add the new one with one `systole apply`, and remove the old one with the next";
 const MAY_STAY = `${NONE_STAYS}; or add --force if both lead to the same peers, as two users of one broker do`;
 const TOO_SHORT = `with a deadtime below ${LEAST_DEAD_MS / 1000} s a new daemon may be too late to adopt the groups; raise it, or add --force if they may restart`;
 
@@ -69,7 +69,7 @@ function whyNotNodeByNode(before: Side, after: Side): string | undefined {
     return `${whole.join(", ")} cannot change while the groups run; stop all daemons, run \`systole apply --local\` with this file on each node, and start them again`;
   const [old, next] = [arbitersIn(before.settings), arbitersIn(after.settings)];
   return old.some((one) => !next.includes(one)) && next.some((one) => !old.includes(one))
-    ? "one quorum replaces another, so each side of a cut could get a grant meanwhile; remove the old one with one `systole apply`, and add the new one with the next"
+    ? "one quorum replaces another, so both sides of a network partition could get quorum during the change; remove the old one with one `systole apply`, and add the new one with the next"
     : undefined;
 }
 

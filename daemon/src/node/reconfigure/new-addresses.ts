@@ -21,7 +21,7 @@ export async function takenAddresses(
   const asked = added.map(async ([, spec]) => {
     const result = await agent?.elsewhere?.(spec, timeLimit(clock, ASK_MS));
     return result?.ok === true && result.state === "running"
-      ? `${result.reason}; correct the address, or take it off that host first`
+      ? `${result.reason}; correct the virtual IP, or take it off that host first`
       : [];
   });
   return (await Promise.all(asked)).flat();

@@ -66,7 +66,7 @@ export async function judge(
   if (before.peers.length > 0 && heardPeers(status).length === 0)
     return ageMs < Math.max(deadMs / 2, warnMs + keepaliveMs)
       ? "pending"
-      : { failure: "it hears no peer with it" };
+      : { failure: "it reaches no peer with it" };
   if (force) return undefined;
 
   const plugins = pluginTrial(before.changedPlugins, handle.plugins ?? [], status.alerts ?? []);
@@ -107,10 +107,10 @@ async function whatIsSilent(context: SharedContext, before: Fitness): Promise<st
   for (const other of lost.length === 0 ? [] : peers) {
     const answer = await ask(context, other, { ask: "report" }, Report, { timeoutMs: ASK_MS });
     const heardThere = lost.find((peer) => answer.ok && answer.value.peers.includes(peer));
-    if (heardThere !== undefined) return `it no longer hears ${heardThere}`;
+    if (heardThere !== undefined) return `it no longer reaches ${heardThere}`;
   }
   const down = before.links.find((one) => !links.includes(one) && peers.includes(one.split(" ")[0] ?? ""));
-  if (down !== undefined) return `it no longer hears ${down.replace(" ", " on ")}`;
+  if (down !== undefined) return `it no longer reaches ${down.replace(" ", " on ")}`;
   if (!mayChangeQuorum(before.changedKeys)) return undefined;
   // While all nodes are heard no quorum is asked, so one that does not work would show only at the next failure.
   await handle.look({ anew: true });

@@ -5,7 +5,7 @@ import type { Files } from "@systole/core/files";
 import { orUndefined } from "../../kit/or-undefined.js";
 
 const WAITS =
-  "This node serves nothing until it has heard all its peers. To let it start without them, delete this file.\n";
+  "This node serves nothing until it has reached all its peers. To let it start without them, delete this file.\n";
 const STOPPED = "A peer has stopped this node in order to delete it.\n";
 /** A stopped node does not know whether its deletion was committed. A voter cannot serve alone, so it starts as usual: its vote may be needed. */
 const TEXTS = { outsider: WAITS, stopped: STOPPED + WAITS, "stopped voter": STOPPED } as const;

@@ -46,7 +46,7 @@ export function planOf(
   };
 }
 
-export const REPLACES = "one daemon after the other is replaced; the groups keep running";
+export const REPLACES = "rolling restart of the daemons; the groups keep running";
 
 /** The `overrides` of another node may need a new daemon there. */
 export const isOfStart = (
@@ -82,7 +82,7 @@ function differencesOf(
     if (one.path[0] === "file") return { ...one, cost: "it is copied; nothing restarts" };
     const isAddress = one.path[0] === "nodes" && one.path[2]?.startsWith("address") === true;
     const otherwise = isAddress
-      ? `${one.path[1]} hears its peers only there, and only a replicated database restarts`
+      ? `${one.path[1]} reaches its peers only there, and only a replicated database restarts`
       : needsRestart.length > 0
         ? "no resource restarts"
         : "nothing restarts";
@@ -111,7 +111,7 @@ function stepsOf(change: Change, running: ClusterModel, handle: ClusterHandle): 
     .flatMap((one) => restartsOf(one, groups))
     .map((step) =>
       replicationOf(step.group ?? "", status)?.primary === step.node
-        ? { ...step, why: `${step.why}; all copies restart at once, and nothing can be written meanwhile` }
+        ? { ...step, why: `${step.why}; all instances restart at once, and nothing can be written meanwhile` }
         : step,
     )
     // A group that moves starts on the other node with its new resources.

@@ -59,7 +59,7 @@ export interface ProposeHow extends ApplyHow {
   readonly stop?: StopDeleted | undefined;
 }
 
-const IF_IT_MENDS = "if the nodes need this change to hear each other, run `systole apply --local` on each";
+const IF_IT_MENDS = "if the nodes need this change to reach each other, run `systole apply --local` on each";
 
 const unchanged = (why: string): Answer => ({
   ok: false,
@@ -92,7 +92,7 @@ export class Proposer {
     const members = { ...memberChange(model(), change.next.model, how.members?.join?.node), ...how.members };
     if (Object.keys(members).length > 0 && change.startKeys.length > 0)
       return unchanged(
-        `a change of the members is never undone, so it cannot have a new ${change.startKeys.join(", ")}; apply one after the other`,
+        `a change of the members is never undone, so it cannot have a new ${change.startKeys.join(", ")}; apply the two changes separately`,
       );
     const answer = await this.record({ examined, change, base, members, how }, signal);
     // Another change may be why a node has refused this one.
@@ -116,7 +116,7 @@ export class Proposer {
     { overwrite, base: basis, members }: ProposeHow,
   ): string | undefined {
     const { policy } = this.context.handle.status();
-    if (policy.record === undefined) return policy.suspended?.why ?? "the policy has no cluster record";
+    if (policy.record === undefined) return policy.suspended?.why ?? "the policy keeps no cluster state";
     const { candidate } = base?.state ?? {};
     // Without a majority no candidate can be decided.
     if (candidate !== undefined && members?.force !== true)
@@ -169,7 +169,7 @@ export class Proposer {
     const absent = model().nodes.filter((name) => !living.includes(name));
     if (change.mixing?.needsAll === true && absent.length > 0)
       return unchanged(
-        `this needs nodes that are not heard (${absent.join(", ")}); start them, or restore the connection`,
+        `this needs nodes that are unreachable (${absent.join(", ")}); start them, or restore the connection`,
       );
     const { problems, remarks } = await this.checkOn(living, steps, proposal);
     if (problems.length > 0)

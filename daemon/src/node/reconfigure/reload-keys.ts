@@ -33,7 +33,7 @@ export class KeyReload {
     const inUse = this.signing;
     if (inUse === undefined || "refused" in signing) return undefined;
     const isSame = inUse.sign === signing.sign && isSameData(inUse.keys, signing.keys);
-    return isSame ? undefined : "the keys that sign frames have changed";
+    return isSame ? undefined : "the keys that sign packets have changed";
   }
 
   /** Never rejects. Invalid keys change nothing; heartbeat would shut down. */
@@ -76,14 +76,14 @@ export class KeyReload {
         log.warn("daemon.keys.crc-believed", { advice });
       }
       const numbers = keys.map(({ index }) => index).join(", ");
-      return { ok: true, reason: `this node signs frames with key ${sign}, and accepts ${numbers}` };
+      return { ok: true, reason: `this node signs packets with key ${sign}, and accepts ${numbers}` };
     } catch (error) {
       const reason = errorText(error);
       log.error("daemon.keys.kept", {
         reason,
         advice: "the daemon keeps the old keys; correct the new ones and run `systole keys reload`",
       });
-      return { ok: false, reason: `the keys that sign frames were not changed: ${reason}` };
+      return { ok: false, reason: `the keys that sign packets were not changed: ${reason}` };
     }
   }
 
@@ -100,7 +100,7 @@ export class KeyReload {
     if ("refused" in read) return { ok: false, reason: read.refused };
     const { mode } = read;
     if (mode !== "enforce" && this.started.model.providers.authenticator === undefined) {
-      const reason = `mode ${mode} needs signed frames too, and this daemon started without authkeys; write that file and restart`;
+      const reason = `mode ${mode} needs signed packets too, and this daemon started without authkeys; write that file and restart`;
       return { ok: false, reason };
     }
     return handle.changeKeys({ kind: "reload", mode });

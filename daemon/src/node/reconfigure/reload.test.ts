@@ -86,7 +86,7 @@ it("refuses to apply new keys until they are reloaded", async () => {
   const { plan, apply, reload } = edited("cluster.key", "another-key-of-this-test\n");
   expect((await plan(undefined)).needsRestart).toHaveLength(1);
   expect((await apply(undefined, new AbortController().signal)).reason).toContain("systole keys reload");
-  expect(await reload()).toEqual({ ok: true, reason: expect.stringContaining("signs frames with key") });
+  expect(await reload()).toEqual({ ok: true, reason: expect.stringContaining("signs packets with key") });
   expect((await plan(undefined)).needsRestart).toEqual([]);
 });
 

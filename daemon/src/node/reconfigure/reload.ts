@@ -38,7 +38,7 @@ const PLANNED_MS = 10_000;
 const IN_HA_CF =
   "the configuration is in ha.cf, which the nodes cannot share; copy the files to every node, and run `systole reload` on each";
 const BY_CRC =
-  "anybody can forge frames with crc, so no configuration is accepted from other nodes; copy the files to every node, and run `systole reload` on each";
+  "anybody can forge packets with crc, so no configuration is accepted from other nodes; copy the files to every node, and run `systole reload` on each";
 
 export class Reloads {
   private keys: KeyReload | undefined;

@@ -214,7 +214,7 @@ export class RunningConfiguration {
       const { change, problems, settings = [] } = examined;
       const errors = change?.blockers ?? errorsAmong(problems);
       if (change === undefined || errors.length > 0) return this.kept(errors);
-      if (!how.isWanted()) return { ok: false, reason: "the record has changed meanwhile" };
+      if (!how.isWanted()) return { ok: false, reason: "the cluster state has changed meanwhile" };
       this.textBeforeRevisions ??= this.text;
       const { next, mixing, startKeys: changedKeys } = change;
       const model = mixing ? withGroupsOf(next.model, this.written) : continued(next.model, this.written);
@@ -373,7 +373,7 @@ export class RunningConfiguration {
   /** Reads the keys of new nodes, and sends frames to their addresses. Returns whether the media of `next` are in use. */
   private async reachNodesOf(next: ClusterModel, handle: ClusterHandle): Promise<boolean> {
     const unreached = (error: unknown): false => {
-      const advice = "a new node may not hear this one; run `systole restart-daemon` here";
+      const advice = "a new node may not reach this one; run `systole restart-daemon` here";
       this.init.log.error("daemon.nodes.unreached", { reason: errorText(error), advice });
       return false;
     };

@@ -127,7 +127,8 @@ export class SharedConfiguration {
     if (heardPeers(handle.status()).length === model().nodes.length - 1 && model().nodes.length > 1)
       return {
         ok: false,
-        reason: "nothing was changed: this node hears all its peers; run `systole apply` without --local",
+        reason:
+          "nothing was changed, because this node reaches all its peers; run `systole apply` without --local",
       };
     const by = { ...(author ?? newAuthor(machine)), node: model().self };
     const state = localState(this.keeper.stored, { text: change.next.systoleYamlText ?? "", files }, by);

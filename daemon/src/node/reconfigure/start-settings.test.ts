@@ -89,9 +89,9 @@ describe("old and new settings side by side", () => {
   const mixing = (before: string, after: string) => mixingOf(side(before), side(after));
 
   it.each([
-    [media("eth0"), media("eth1"), "none of the present media stays"],
-    [media("eth0"), brokers("a1"), "none of the present media stays"],
-    [brokers("a1"), brokers("b1"), "none of the present media stays"],
+    [media("eth0"), media("eth1"), "none of the current links remains"],
+    [media("eth0"), brokers("a1"), "none of the current links remains"],
+    [brokers("a1"), brokers("b1"), "none of the current links remains"],
     [witness("a"), witness("b"), "one quorum replaces another"],
     ["store: a", "store: b", "cannot change while the groups run"],
   ])("are refused from %j to %j", (before, after, words) => {
@@ -99,7 +99,7 @@ describe("old and new settings side by side", () => {
   });
 
   it("need --force if the only broker gets other settings", () => {
-    expect(mixing(brokers("a1"), brokers("a2")).risk).toContain("none of the present media stays");
+    expect(mixing(brokers("a1"), brokers("a2")).risk).toContain("none of the current links remains");
   });
 
   it.each([

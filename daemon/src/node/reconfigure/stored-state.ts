@@ -37,4 +37,4 @@ export function localState(before: StoredState | undefined, { text, files }: Own
 }
 
 export const LOADED =
-  "this node has loaded the file; the others get it when they hear this node, unless they have applied another change meanwhile";
+  "this node has loaded the file; the others get it when they reach this node, unless they have applied another change meanwhile";

@@ -135,7 +135,7 @@ export function checkList(list: FileList, scope: Scope): void {
   for (const { path, kind, content, bytes, mode } of list) {
     const isBelow = kinds.get(dirname(path)) === "directory" && !isExcluded(path, scope);
     if (resolve(path) !== path || kinds.has(path) || !(isBelow || scope.paths.includes(path)))
-      throw fileRefusal(`${path} is not among the files that \`sync\` names on this node`);
+      throw fileRefusal(`${path} is not among the files that \`sync\` lists on this node`);
     if (kind === "file" && (!v.is(Digest, content) || mode > 0o777))
       throw fileRefusal(`the entry of ${path} is invalid`);
     checkSize(path, bytes, (totalBytes += bytes));

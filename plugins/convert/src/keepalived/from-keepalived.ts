@@ -25,7 +25,7 @@ const ADVICE: AdviceTable = [
   [
     /vmac|ipvlan/,
     {
-      text: "Systole has no virtual MAC address: it announces the node's own. Change firewall rules and services that name the virtual interface.",
+      text: "Systole has no virtual MAC address, and announces the node's own. Change firewall rules and services that name the virtual interface.",
     },
   ],
   [
@@ -54,14 +54,14 @@ const ADVICE: AdviceTable = [
   ],
   [
     /^(no_accept|vrrp_strict|strict_mode)$/,
-    { text: "Systole accepts packets for its addresses. If they must be dropped, add a firewall rule." },
+    { text: "Systole accepts packets for its virtual IPs. If they must be dropped, add a firewall rule." },
   ],
   [
     /^enable_script_security$/,
     { text: "Systole does not check the permissions of scripts. Make sure that only root can change them." },
   ],
   [/^authentication$/, { text: "Messages are signed with cluster.key.", isNeedless: true }],
-  [/garp|gna_/, { text: "Systole announces an address for 11 s after each move.", isNeedless: true }],
+  [/garp|gna_/, { text: "Systole announces a virtual IP for 11 s after each move.", isNeedless: true }],
   [/^(vrrp_script|vrrp_track_process)$/, { text: "No converted instance tracks this.", isNeedless: true }],
   [
     /^smtp_|^notification_email/,

@@ -51,7 +51,9 @@ export function addGroup(group: VrrpGroup, context: GroupContext): void {
   const onMaster = notification(blocks, "master", context);
   if (onMaster !== undefined) addCommand("notify", { "on-start": onMaster, queue: name });
   if (resources.length === 0)
-    return block.report("This has no address, no route and no notify script. Correct it, and convert again.");
+    return block.report(
+      "This has no virtual IP, no route and no notify script. Correct it, and convert again.",
+    );
   const { placement, checks } = placementOf(
     context.election,
     checksOf(blocks, used, context),
@@ -128,12 +130,12 @@ function addressesOf(instance: Statement, tracked: Set<string>, { draft, devices
       throw new Unreadable(line.at, `${splitAt(parsed.message, "; ")[0]}; write e.g. 192.0.2.10/24 dev eth0`);
     if ((option("scope") ?? "global") !== "global" || words.length > 0 || !isAlias)
       draft.todo(
-        "Only dev, brd and a label such as eth0:1 were converted. If you need the other options, add the address with the agent `command`.",
+        "Only dev, brd and a label such as eth0:1 were converted. If you need the other options, add the virtual IP with the agent `command`.",
         line,
       );
     if (device !== own && !devices.includes(device))
       draft.todo(
-        "A node whose media have no link keeps this address while a peer takes it too. Add its interface to `media`, or add a ping node (docs/partitions.md).",
+        "A node whose links are all down keeps this virtual IP while a peer takes it too. Add its interface to `media`, or add a ping node (docs/partitions.md).",
         line,
       );
     if (device !== own && !line.words.includes("no_track")) tracked.add(device);

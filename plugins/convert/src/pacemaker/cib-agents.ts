@@ -26,7 +26,7 @@ function nativeProxy(
   if (agent === undefined || agentClass === "heartbeat") return undefined;
   if (agentClass !== "ocf") {
     draft.todo(
-      `Systole's own agent runs ${agent}, so that planned moves cut no connection. If you have changed its unit or init script, write \`agent: ${agentClass === "lsb" ? "lsb" : "systemd"}:${agent}\` and \`handover: true\`.`,
+      `Systole's own agent runs ${agent}, so that switchovers drop no connections. If you have changed its unit or init script, write \`agent: ${agentClass === "lsb" ? "lsb" : "systemd"}:${agent}\` and \`handover: true\`.`,
       element,
     );
     return { agent };
@@ -89,13 +89,13 @@ function agentKeys(
     const isCloned = containers.some(({ key }) => key !== "group");
     if (isCloned)
       draft.todo(
-        "Nodes cannot share the load of one address. Move the address into a group that is no clone.",
+        "Nodes cannot share the load of one virtual IP. Move the VIP into a group that is not a clone.",
         element,
       );
     const address = nativeAddress(parameters, draft.format);
     if (address !== undefined) return { agent: "ipaddr", arguments: [address] };
     draft.todo(
-      "With these parameters the address keeps its OCF agent, and has no address guard. If you can, write `agent: ipaddr` and `arguments: [ADDRESS/PREFIX/INTERFACE]`.",
+      "With these parameters the virtual IP keeps its OCF agent, and has no VIP guard. If you can, write `agent: ipaddr` and `arguments: [ADDRESS/PREFIX/INTERFACE]`.",
       element,
     );
   }

@@ -341,7 +341,7 @@ export class Constraints {
     if (isBound || (isInterleaved && least === 0 && needsAll !== false)) return undefined;
     if (!isInterleaved && needsAll !== false)
       this.files.draft.todo(
-        "These clones are not interleaved, but Systole restarts the later one only when no copy of the first one runs. If each copy needs the one on its own node, delete `copies`.",
+        "These clones are not interleaved, but Systole restarts the later one only when no instance of the first one runs. If each instance needs the one on its own node, delete `copies`.",
         element,
       );
     return 1;

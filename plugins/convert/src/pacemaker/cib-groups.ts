@@ -74,7 +74,7 @@ export class Groups {
     for (const [{ id }, why] of resources.unpromoted)
       if (draft.groups.has(id))
         draft.todo(
-          `${id} has \`promoted: 0\`, because ${why}. Correct that number when a copy may be promoted.`,
+          `${id} has \`promoted: 0\`, because ${why}. Correct that number when an instance may be promoted.`,
         );
   }
 

@@ -158,7 +158,7 @@ function whyNotStarted(
   if (!isManaged || meta.flag("maintenance") === true)
     return "it is unmanaged or in maintenance, so Pacemaker would not start it";
   if (countIn(clone, "clone-max") === 0 || countIn(clone, "clone-node-max") === 0)
-    return "its clone has no copies";
+    return "its clone has no instances";
   return attributes.isPartial ? "some of its parameters depend on a rule" : undefined;
 }
 

@@ -33,12 +33,12 @@ const ADVICE: AdviceTable = [
   ],
   [
     /^ordered$/,
-    { text: "The copies of a clone start at the same time. Check that this suits the resource." },
+    { text: "The instances of a clone start at the same time. Check that this suits the resource." },
   ],
   [
     /^globally-unique$/,
     {
-      text: "A copy has the number of its node and place, and does not keep it when it moves. Check that this suits the agent.",
+      text: "An instance has the number of its node and place, and does not keep it when it moves. Check that this suits the agent.",
     },
   ],
   [
@@ -105,7 +105,9 @@ const ADVICE: AdviceTable = [
   ],
   [
     /^(crypto_cipher|secauth)$/,
-    { text: "Messages are signed, but not encrypted. To encrypt them, seal the frames (docs/security.md)." },
+    {
+      text: "Messages are signed, but not encrypted. To encrypt them, run `systole keys seal` (docs/security.md).",
+    },
   ],
   [
     /^(id-ref|nvpair|operations|xml|@.*)$/,
@@ -117,7 +119,7 @@ const ADVICE: AdviceTable = [
       text: "The alert gets events of nodes, fencing and resources. Choose others with `on` (docs/alerts.md).",
     },
   ],
-  [/^logging$/, { text: "Systole logs to the journal; `logging` adds a file or syslog.", isNeedless: true }],
+  [/^logging$/, { text: "Systole logs to journald; `logging` adds a file or syslog.", isNeedless: true }],
   [
     /^(description:?|tags?:?|template|dc-version|cluster-infrastructure|last-lrm-refresh|expected-quorum-votes|cluster-recheck-interval|record-pending|pe-[a-z]+-series-max)$/i,
     { text: "These are labels, or Pacemaker's own bookkeeping.", isNeedless: true },

@@ -200,10 +200,10 @@ class Guard {
       ", ",
     );
     if (failures.length === 0 && held.length > 0)
-      sendError(`the daemon has ended without removing its addresses, so the guard removed ${names}`);
+      sendError(`the daemon has ended without removing its virtual IPs, so the guard removed ${names}`);
     if (failures.length > 0)
       sendError(
-        `the daemon has ended, and the guard could not remove its addresses; remove them with \`ip address del\`: ${failures.join("; ")}`,
+        `the daemon has ended, and the guard could not remove its virtual IPs (${failures.join("; ")}); remove them with \`ip address del\``,
       );
     await ending;
     process.exit(failures.length === 0 ? 0 : 1);

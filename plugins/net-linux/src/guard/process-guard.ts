@@ -343,7 +343,7 @@ function toOwnUnit(): readonly string[] {
     "--scope",
     "--collect",
     "--quiet",
-    `--description=Guard of the addresses of ${service}`,
+    `--description=Guard of the virtual IPs of ${service}`,
     // At shutdown systemd then stops the service first, and the guard after it.
     `--property=Before=${service}`,
     "--",

@@ -31,7 +31,7 @@ function addMedium(draft: HaCfDraft, medium: Medium, problems: Problems): void {
   const earlier = draft.media.find((other) => sameMedium(other, medium));
   if (!isFirst("medium", earlier, medium.at, problems)) return;
   if (draft.media.length < MAX_MEDIA) draft.media.push(medium);
-  else problems.error(medium.at, "medium.too-many", `more than ${MAX_MEDIA} media; delete some`);
+  else problems.error(medium.at, "medium.too-many", `more than ${MAX_MEDIA} links; delete some`);
 }
 
 /** The port of the last `udpport` above the medium. */
@@ -173,7 +173,7 @@ const readSerial: DirectiveReader = ({ directive, values }, draft, problems) => 
     } else if (isFirst("port", earlier, word, problems)) {
       const isFree = draft.media.length + draft.serialPorts.length < MAX_MEDIA;
       if (isFree) draft.serialPorts.push({ device, at: word });
-      else problems.error(word, "medium.too-many", `more than ${MAX_MEDIA} media; delete some`);
+      else problems.error(word, "medium.too-many", `more than ${MAX_MEDIA} links; delete some`);
     }
   }
 };

@@ -128,7 +128,7 @@ function accountList(word: Word, problems: Problems): { key: string; names: stri
   const [, key, list] = /^(uid|gid)=(.*)$/.exec(word.text) ?? [];
   const names = list?.split(",").filter((name) => name !== "") ?? [];
   if (key !== undefined && names.length > 0) return { key, names };
-  const message = `"${word.text}" is not a list of users or groups; write uid=USER,USER or gid=GROUP,GROUP without blanks`;
+  const message = `"${word.text}" is not a list of users or groups; write uid=USER,USER or gid=GROUP,GROUP without spaces`;
   problems.error(word, "apiauth.invalid", message);
   return undefined;
 }

@@ -78,7 +78,7 @@ function checkPortOrder(draft: HaCfDraft, problems: Problems): void {
   const last = media.at(-1);
   if (port === undefined || last === undefined || last.at.line > port.at.line) return;
   if (last.at.line === port.at.line || media.every((medium) => medium.port === port.value)) return;
-  const message = `udpport only applies to the media lines below it, so the lines above keep port ${media[0]?.port}, as in heartbeat; move it above line ${media[0]?.at.line}, on all nodes at the same time`;
+  const message = `udpport only applies to the link lines below it, so the lines above keep port ${media[0]?.port}, as in heartbeat; move it above line ${media[0]?.at.line}, on all nodes at the same time`;
   problems.warning(port.at, "udpport.after-media", message);
 }
 
@@ -91,7 +91,7 @@ function checkPresence(draft: HaCfDraft, hasOtherMedia: boolean, problems: Probl
   const media = draft.media.length + draft.serialPorts.length + draft.brokers.length;
   if (media === 0 && !hasOtherMedia) {
     const message =
-      "the cluster has no medium, so its nodes cannot hear each other; write e.g. `ucast eth0 ADDRESS-OF-THE-PEER` or `bcast eth0`";
+      "the cluster has no link, so its nodes cannot reach each other; write e.g. `ucast eth0 ADDRESS-OF-THE-PEER` or `bcast eth0`";
     problems.error(WHOLE_FILE, "medium.none", message);
   }
 }

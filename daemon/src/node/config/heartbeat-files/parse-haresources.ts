@@ -21,7 +21,7 @@ function joinLines(text: string, problems: Problems): ContinuedLine[] {
     const part = splitWords(line.slice(0, continued?.index), number, BLANKS);
     if (continued !== null && continued[1] !== "") {
       const message =
-        "blanks follow the backslash at the end of this line, which heartbeat does not accept; delete them";
+        "spaces follow the backslash at the end of this line, which heartbeat does not accept; delete them";
       problems.warning({ line: number, column: continued.index + 1 }, "haresources.stray-backslash", message);
     }
     const stray = part.find((word) => word.text.endsWith("\\"));

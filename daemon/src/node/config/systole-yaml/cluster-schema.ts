@@ -314,14 +314,14 @@ const Nodes = v.pipe(
 const Time = duration({ leastMs: 1 });
 
 const Timings = mapping({
-  keepalive: optional(Time, "Interval of the status messages, e.g. `500ms`."),
+  keepalive: optional(Time, "Interval of the heartbeats, e.g. `500ms`."),
   warntime: optional(
     Time,
-    "Silence after which the log reports a node as late, e.g. `2s`. If only deadtime is set, half of that.",
+    "Time without heartbeats after which the log reports a node as late, e.g. `2s`. If only deadtime is set, half of that.",
   ),
   deadtime: optional(
     Time,
-    "Silence after which a node counts as dead and other nodes take over its groups, e.g. `5s`. More than twice keepalive.",
+    "Time without heartbeats after which a node counts as offline and other nodes take over its groups, e.g. `5s`. More than twice keepalive.",
   ),
   initdead: optional(
     Time,
@@ -329,19 +329,19 @@ const Timings = mapping({
   ),
   deadping: optional(
     Time,
-    "Silence after which a ping node counts as unreachable, e.g. `5s`. Without it, deadtime, but at least 500 ms and four keepalives.",
+    "Time without replies after which a ping node counts as unreachable, e.g. `5s`. Without it, deadtime, but at least 500 ms and four keepalives.",
   ),
   retransmit: optional(
     duration({ leastMs: 1, most: "60s" }),
-    "Longest pause before a lost message is requested again, e.g. `250ms`.",
+    "Longest pause before a lost packet is requested again, e.g. `250ms`.",
   ),
 });
 
 const Logging = mapping({
-  file: optional(FullPath, "File of the log, e.g. `/var/log/systole.log`."),
+  file: optional(FullPath, "Log file, e.g. `/var/log/systole.log`."),
   "debug-file": optional(
     FullPath,
-    "File of the log that also has the debug lines, e.g. `/var/log/systole-debug.log`.",
+    "Log file that also has the debug lines, e.g. `/var/log/systole-debug.log`.",
   ),
   facility: optional(
     oneOf(SYSLOG_FACILITIES, "write a facility of syslog, such as `local0`"),
@@ -458,7 +458,7 @@ export const Heartbeat = mapping({
   ),
   "log-bad-packets": optional(
     Flag,
-    "Whether refused frames are logged; they are always counted. Default `true`. In ha.cf: log_badpack.",
+    "Whether rejected packets are logged; they are always counted. Default `true`. In ha.cf: log_badpack.",
   ),
   ipfail: optional(
     Flag,

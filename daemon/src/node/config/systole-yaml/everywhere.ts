@@ -27,7 +27,7 @@ function expanded(file: SystoleSettings, key: string, group: GroupYaml, problems
   const disk = services.find((name) => DISK.test(agentOf(name).replace(/::.*/, "").replace(/^.*:/, "")));
   const refusal = [
     disk !== undefined && `${disk} must not run on several nodes; put it into another group`,
-    (group.clone ?? group.promotable) !== undefined && `${key} has copies already; delete \`everywhere\``,
+    (group.clone ?? group.promotable) !== undefined && `${key} is already a clone; delete \`everywhere\``,
     clone in groups && `\`everywhere\` needs the name ${clone} for the services of ${key}; rename that group`,
   ].find((one) => one !== false);
   if (refusal !== undefined) problems.error(at, "yaml.contradiction", refusal);

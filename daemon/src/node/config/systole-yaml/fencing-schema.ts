@@ -86,7 +86,7 @@ export const Fencing = mapping({
   ),
   watchdog: optional(
     Flag,
-    "Whether the side with the quorum counts a silent node as fenced when its watchdog has had its time: `true`, or `false` (default). Needs no fence device.",
+    "Whether the side with the quorum counts an unreachable node as fenced when its watchdog has expired: `true`, or `false` (default). Needs no fence device.",
   ),
   "watchdog-timeout": optional(
     duration({ leastMs: 3000, most: "10m", inWholeSeconds: true }),

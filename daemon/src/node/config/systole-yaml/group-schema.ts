@@ -58,7 +58,7 @@ const Clone = mapping({
   max: optional(Count, "Largest number of nodes that run it, e.g. `3`. Without it, all nodes."),
   "per-node": optional(
     Count,
-    "Copies on each node, e.g. `1`, which is the default. The second copy of a resource is called NAME.2, and its agent must distinguish the copies by name, as OCF agents and those of plugins can.",
+    "Instances on each node, e.g. `1`, which is the default. The second instance of a resource is called NAME.2, and its agent must distinguish the instances by name, as OCF agents and those of plugins can.",
   ),
 });
 
@@ -102,18 +102,18 @@ const Prefer = v.union(
 const Promotable = mapping({
   promoted: optional(
     between(0, MAX_COPIES),
-    "Number of copies that are promoted, e.g. `1`, which is the default.",
+    "Number of instances that are promoted, e.g. `1`, which is the default.",
   ),
-  "per-node": optional(Count, "Promoted copies on one node, e.g. `1`, which is the default."),
+  "per-node": optional(Count, "Promoted instances on one node, e.g. `1`, which is the default."),
   "commit-alone": optional(
     v.boolean(),
-    "Whether the primary of a database acknowledges commits while no standby follows, e.g. `true`. They are then on one disk. Default: `true` with two nodes, and `false` with more.",
+    "Whether the primary of a database acknowledges commits while no replica follows, e.g. `true`. They are then on one disk. Default: `true` with two nodes, and `false` with more.",
   ),
   prefer: optional(
     Prefer,
-    "Nodes that should have a promoted copy, e.g. `{ alpha: 100 }`. It does not change where copies run.",
+    "Nodes that should have a promoted instance, e.g. `{ alpha: 100 }`. It does not change where instances run.",
   ),
-  never: optional(Names, "Nodes whose copies run, but must not be promoted, e.g. `[charlie]`."),
+  never: optional(Names, "Nodes whose instances run, but must not be promoted, e.g. `[charlie]`."),
   rules: optional(
     Rules,
     "Rules about attributes that count only for the promotion, e.g. `[{ never: pingd < 1 }]`.",
@@ -167,19 +167,19 @@ const Group = mapping({
   ),
   warm: optional(
     Flag,
-    "`true`: the services that may run on two nodes always run on the next node too, so that a takeover starts nothing. `false`: they do so only in a planned move. Without it, nginx and HAProxy start there when the serving node falls silent, unless the group has a script or unit with `handover`.",
+    "`true`: the services that may run on two nodes always run on the next node too, so that a takeover starts nothing. `false`: they do so only during a switchover. Without it, nginx and HAProxy start there when the active node becomes unreachable, unless the group has a script or unit with `handover`.",
   ),
   everywhere: optional(
     Flag,
-    "`true`: the services run on every node, and only the addresses move, to a node on which the services answer. See docs/resources.md#services-on-every-node.",
+    "`true`: the services run on every node, and only the virtual IPs move, to a node on which the services answer. See docs/resources.md#services-on-every-node.",
   ),
   clone: optional(
     Clone,
-    "Runs a copy of the group on each of several nodes: `{ max: 3 }`. An address can be cloned only on the interface lo.",
+    "Runs an instance of the group on each of several nodes: `{ max: 3 }`. A virtual IP can be cloned only on the interface lo.",
   ),
   promotable: optional(
     Promotable,
-    "Runs copies of the group on several nodes, and promotes some of them: `{ promoted: 1 }`.",
+    "Runs instances of the group on several nodes, and promotes some of them: `{ promoted: 1 }`.",
   ),
 });
 
@@ -213,7 +213,7 @@ const Constraint = v.pipe(
     ),
     copies: optional(
       Count,
-      "Copies of `after` that must run, on any nodes, e.g. `2`. Without it, each copy of a clone needs the copy on its own node.",
+      "Instances of `after` that must run, on any nodes, e.g. `2`. Without it, each instance of a clone needs the instance on its own node.",
     ),
     "one-of": optional(
       text("write a word"),

@@ -169,11 +169,11 @@ export function checkInstances(
       const { agent = "", address, interface: device } = meanings.get(word.text) ?? {};
       // Behind a load balancer every node has the address, on its loopback interface.
       if (address !== undefined && device !== "lo") {
-        const message = `${key} runs on several nodes, which would all have the address ${address}; put the address into another group`;
+        const message = `${key} runs on several nodes, which would all have the virtual IP ${address}; put the VIP into another group`;
         problems.error(word, "yaml.contradiction", message);
       }
       if (perNode > 1 && ONCE_ON_A_NODE.has(agent)) {
-        const message = `${word.text} can run only once on a node, but line ${file.place("groups", key, "clone").line} requires ${perNode} copies; write a separate group for each copy`;
+        const message = `${word.text} can run only once on a node, but line ${file.place("groups", key, "clone").line} requires ${perNode} instances; write a separate group for each instance`;
         problems.error(word, "yaml.contradiction", message);
       }
     }
@@ -192,7 +192,7 @@ function checkNumber({ settings, place }: SystoleSettings, problems: Problems): 
     .filter(({ isCopied }) => isCopied)
     .toSorted((one, other) => other.count - one.count);
   if (total <= MAX_INSTANCES || most === undefined) return;
-  const message = `the groups have ${total} copies on ${nodes} nodes, ${most.count} of them of ${most.key}, and ${MAX_INSTANCES} are possible; put services that run on every node into one group, or let systemd run them`;
+  const message = `the groups have ${total} instances on ${nodes} nodes, ${most.count} of them of ${most.key}, and ${MAX_INSTANCES} are possible; put services that run on every node into one group, or let systemd run them`;
   problems.error(place("groups", most.key), "yaml.invalid-value", message);
 }
 
@@ -214,7 +214,7 @@ function checkInstanceNames(
   for (const { key: other = "", node, resources: words } of groups) {
     const clash = [{ ...node, text: other }, ...words].find(({ text }) => taken.has(text));
     if (clash === undefined) continue;
-    const message = `"${clash.text}" is the name of a copy of ${key}, in line ${place("groups", key).line}; choose another name`;
+    const message = `"${clash.text}" is the name of an instance of ${key}, in line ${place("groups", key).line}; choose another name`;
     problems.error(clash, "yaml.duplicate", message);
   }
 }

@@ -75,6 +75,6 @@ export function checkIsolation(
   if (written === undefined || quorum.length > 0 || pingNodes > 0) return;
   const { policy, path, sentence } = written;
   if (policy !== "release" && policy !== "freeze") return;
-  const message = `${sentence}, so a node that hears no peer would never serve; set a \`quorum\`, add a ping node to the media, or write isolation: hold`;
+  const message = `${sentence}, so a node that reaches no peer would never serve; set a \`quorum\`, add a ping node to \`media\`, or write isolation: hold`;
   problems.error(place(...path), "yaml.no-quorum", message);
 }

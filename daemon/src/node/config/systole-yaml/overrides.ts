@@ -35,7 +35,7 @@ export function overrideOf(
         problems.warning(
           at,
           "yaml.contradiction",
-          `${name} has its own \`${key}\`, so after a cut the nodes may disagree on when, and whether, to take over; delete it here`,
+          `${name} has its own \`${key}\`, so in a network partition the nodes may disagree on when, and whether, to take over; delete it here`,
         );
     }
   const [name = "", { interfaces, watchdog: value } = {}] =

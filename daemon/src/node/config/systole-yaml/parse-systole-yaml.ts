@@ -42,7 +42,10 @@ export function parseSystoleYaml(
 /** What a web page or a chat adds to a copied text. It causes other errors, which would only mislead. */
 const PASTED = [
   [/^```/, "this line belongs to Markdown, not to the configuration; delete it"],
-  [/[^\P{Zs} ]/u, "this is a no-break space or another special blank; replace it with an ordinary space"],
+  [
+    /[^\P{Zs} ]/u,
+    "this is a no-break space or another special space character; replace it with an ordinary space",
+  ],
 ] as const;
 
 function pastingProblems(text: string, file: string): readonly Problem[] {

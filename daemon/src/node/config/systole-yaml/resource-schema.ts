@@ -119,7 +119,7 @@ export const Resource = mapping({
   ),
   arguments: optional(
     list(Parameter, MAX_ARGUMENTS, "arguments"),
-    "Arguments for an agent that has no named parameters, in this order, e.g. `[r0]`. For `ipaddr`, the address: `[192.0.2.10/24/eth0]`.",
+    "Arguments for an agent that has no named parameters, in this order, e.g. `[r0]`. For `ipaddr`, the virtual IP: `[192.0.2.10/24/eth0]`.",
   ),
   parameters: optional(
     table(ParameterOrFile),
@@ -127,7 +127,7 @@ export const Resource = mapping({
   ),
   handover: optional(
     Flag,
-    "`true`: the resource may run on two nodes for a moment, so that a planned move cuts no connection. Never set it for a disk or a database. Default: `true` for addresses and for the agents `nginx` and `haproxy`. See docs/planned-changes.md.",
+    "`true`: the resource may run on two nodes for a moment, so that a switchover drops no connections. Never set it for a disk or a database. Default: `true` for virtual IPs and for the agents `nginx` and `haproxy`. See docs/planned-changes.md.",
   ),
   ...rules,
   monitor: optional(

@@ -36,41 +36,41 @@ const LONGEST_DRAIN = "50s";
 const Addresses = mapping({
   lease: optional(
     v.union([oneOf(["auto", "off"]), Lease], LEASE),
-    "Time after which the kernel removes an address if the daemon has not renewed it, in whole seconds, e.g. `2s`. `auto` (default): as long as deadtime allows. `off`: never, so an address stays when the daemon is dead.",
+    "Time after which the kernel removes a virtual IP if the daemon has not renewed it, in whole seconds, e.g. `2s`. `auto` (default): as long as deadtime allows. `off`: never, so a VIP stays when the daemon is dead.",
   ),
   guard: optional(
     oneOf(["auto", "off"], "write `auto` or `off`"),
-    "Whether a separate process removes the addresses when the daemon ends or stands still. `auto` (default): if deadtime is long enough for it. `off`: never.",
+    "Whether a separate process removes the virtual IPs when the daemon exits or stalls. `auto` (default): if deadtime is long enough for it. `off`: never.",
   ),
   probe: optional(
     oneOf(["on", "off"], "write `on` or `off`"),
-    "Whether a node probes an address (ARP, neighbour discovery, ping) before it takes that address from a silent node. Default `on`. `off` also ends early takeovers.",
+    "Whether a node probes a virtual IP (ARP, neighbour discovery, ping) before it takes it over from an unreachable node. Default `on`. `off` also ends early takeovers.",
   ),
   "early-takeover": optional(
     oneOf(["on", "off"], "write `on` or `off`"),
-    "Whether the next node takes a stateless group over before `deadtime`, when the addresses of the group have stopped answering. Default `on`. See docs/addresses.md#early-takeover.",
+    "Whether the next node takes a stateless group over before `deadtime`, when the virtual IPs of the group have stopped answering. Default `on`. See docs/addresses.md#early-takeover.",
   ),
   tickle: optional(
     oneOf(["on", "off"], "write `on` or `off`"),
-    "Whether the node that takes an address over ends the TCP connections that clients had to the former node. The nodes then exchange lists of them. Default `on`.",
+    "Whether the node that takes a virtual IP over ends the TCP connections that clients had to the previous node. The nodes then exchange lists of them. Default `on`.",
   ),
   drain: optional(
     duration({ leastMs: 1000, zero: "ending them with the move", most: LONGEST_DRAIN }),
-    "How long open TCP connections may go on through the former node after a planned move, e.g. `30s` (default). `0s`: they end with the move.",
+    "How long open TCP connections may continue through the previous node after a switchover, e.g. `30s` (default). `0s`: they end with the move.",
   ),
   cloud: optional(
     v.pipe(
       v.string("write the name of a cloud, such as aws"),
       v.nonEmpty("write the name of a cloud, such as aws"),
     ),
-    "The cloud whose API moves all addresses, as a plugin names it: `aws` of `cloud-aws`, `hetzner` of `cloud-hetzner`, or one of `agent-function`. Default: none, so addresses are announced on the network.",
+    "The cloud whose API moves all virtual IPs, as a plugin names it: `aws` of `cloud-aws`, `hetzner` of `cloud-hetzner`, or one of `agent-function`. Default: none, so VIPs are announced on the network.",
   ),
 });
 
 const Security = mapping({
   mode: optional(
     oneOf(["off", "receive-only", "permissive", "enforce"]),
-    "Whether frames are sealed with the keys of the nodes (`systole keys`). `off` (default): frames are signed with the shared key. `receive-only`: sends signed frames, accepts both. `permissive`: sends sealed frames, accepts both. `enforce`: sends and accepts only sealed frames.",
+    "Whether packets are encrypted with the keys of the nodes (`systole keys`). `off` (default): packets are signed with the shared key. `receive-only`: sends signed packets, accepts both. `permissive`: sends encrypted packets, accepts both. `enforce`: sends and accepts only encrypted packets.",
   ),
   keys: optional(
     v.pipe(
@@ -81,7 +81,7 @@ const Security = mapping({
   ),
   insecure: optional(
     Flag,
-    "Whether method crc may sign frames, e.g. `true`. Then everybody on the network can pretend to be a node.",
+    "Whether method crc may sign packets, e.g. `true`. Then everybody on the network can pretend to be a node.",
   ),
   readers: optional(
     text("write the name of a group"),
@@ -122,11 +122,11 @@ const OwnKeys = mapping({
   ...clusterKeys,
   media: optional(
     Media,
-    "Networks that carry the cluster's messages: `[{ unicast: { interface: eth0 } }]`. Use two that share no cable.",
+    "Links that carry the cluster's heartbeats and messages: `[{ unicast: { interface: eth0 } }]`. Use two that share no cable.",
   ),
   authentication: optional(
     Authentication,
-    "Key with which all nodes sign their messages: `{ method: sha1, key: { file: cluster.key } }`. Sealed frames protect better, see `security`. With sealing in mode enforce, this key is not needed.",
+    "Key with which all nodes sign their messages: `{ method: sha1, key: { file: cluster.key } }`. Encryption protects better, see `security`. With encryption in mode enforce, this key is not needed.",
   ),
   plugins: optional(
     list(PluginEntry, SYSTOLE_YAML_LIMITS.plugins, "plugins can be named"),
@@ -134,7 +134,7 @@ const OwnKeys = mapping({
   ),
   transports: optional(
     names(SYSTOLE_YAML_LIMITS.transports),
-    "Transports of plugins, used in addition to `media`, e.g. `[carrier:lab]`. With one, no medium is needed. The plugin transport-mqtt provides `mqtt:NAME`.",
+    "Transports of plugins, used in addition to `media`, e.g. `[carrier:lab]`. With one, no other link is needed. The plugin transport-mqtt provides `mqtt:NAME`.",
   ),
   authenticator: optional(
     text(NAME),
@@ -157,8 +157,8 @@ const OwnKeys = mapping({
     "Fence devices, e.g. `[ipmi, rack]`. To fence a node, the devices that know it are tried in this order until one succeeds.",
   ),
   fencing: optional(Fencing, "When and how nodes are fenced. See docs/fencing.md."),
-  addresses: optional(Addresses, "How addresses are kept from being on two nodes. See docs/addresses.md."),
-  security: optional(Security, "Sealed frames, and the permission to read the status. See docs/security.md."),
+  addresses: optional(Addresses, "How virtual IPs are kept from being on two nodes. See docs/addresses.md."),
+  security: optional(Security, "Encryption, and permission to read the status. See docs/security.md."),
   quorum: optional(
     names(SYSTOLE_YAML_LIMITS.quorums),
     "Quorums that decide which part of a divided cluster may serve, e.g. `[majority]`. All of them must agree. Without any, the ping nodes decide. See docs/partitions.md.",
@@ -169,7 +169,7 @@ const OwnKeys = mapping({
   ),
   isolation: optional(
     oneOf(["hold", "release", "fence", "freeze"]),
-    "What a node does when it hears no peer and has no quorum. `hold`: it keeps its groups and takes over the others, as heartbeat does. `release`: it stops its groups. `fence`: it keeps its groups, and fences its peers before it takes over theirs. `freeze`: it keeps its groups and takes over none. Without it, `release` if there is a quorum or a ping node, otherwise `hold`.",
+    "What a node does when it reaches no peer and has no quorum. `hold`: it keeps its groups and takes over the others, as heartbeat does. `release`: it stops its groups. `fence`: it keeps its groups, and fences its peers before it takes over theirs. `freeze`: it keeps its groups and takes over none. Without it, `release` if there is a quorum or a ping node, otherwise `hold`.",
   ),
   store: optional(
     text(NAME),

@@ -89,7 +89,7 @@ function reportNoMedium(place: Place, problems: Problems): void {
   // A medium without addresses has been reported already, and explains why there is none.
   if (problems.found.some(({ code }) => code === "medium.incomplete")) return;
   const message =
-    "the cluster has no medium, so its nodes cannot hear each other; write e.g. `media: [{ unicast: { interface: eth0 } }]`";
+    "the cluster has no link, so its nodes cannot reach each other; write e.g. `media: [{ unicast: { interface: eth0 } }]`";
   problems.error(place("media"), "medium.none", message);
 }
 
@@ -178,7 +178,7 @@ function mediaOf(
   const written = draft.media.filter((medium) => medium.kind !== "ucast" || medium.node === undefined);
   const all = written.length + draft.serialPorts.length;
   if (all > MAX_MEDIA || draft.brokers.length > MAX_BROKERS) {
-    const message = `more than ${MAX_MEDIA} media or ${MAX_BROKERS} brokers; delete some, or use multicast`;
+    const message = `more than ${MAX_MEDIA} links or ${MAX_BROKERS} brokers; delete some, or use multicast`;
     around.problems.error(around.place("media"), "medium.too-many", message);
   }
   return { ...draft, baud: draft.baud ?? DEFAULT_BAUD };
