@@ -13,12 +13,12 @@ import { INTERFACE_NAME, NODE_NAME, MAX_GROUPS, MAX_NODES } from "../../node/con
 import { readConfigFile } from "../../node/config/config-file.js";
 import { isProxy } from "../../node/config/handover.js";
 import type { MachineFacts } from "../../node/config/machine-facts.js";
-import { Problems } from "../../node/config/problem.js";
+import { errorsAmong, Problems } from "../../node/config/problem.js";
 import { parseAddressResource } from "../../node/config/resolve-resource.js";
 import { groupsOf } from "../../node/config/systole-yaml/groups-from-yaml.js";
 import { conditionText } from "../../node/config/systole-yaml/node-condition.js";
 import { parseSystoleYaml } from "../../node/config/systole-yaml/parse-systole-yaml.js";
-import { checkContradictions } from "../../node/config/systole-yaml/placement.js";
+import { placementRulesOf } from "../../node/config/systole-yaml/placement.js";
 
 /** Removes what terminals and web pages add to a text: colours, padding and special blanks. Throws `CONFIG_INVALID`. */
 export function readSource(files: Files, path: string): SourceFile {
@@ -95,9 +95,8 @@ export function formatRules(installation: Installation): FormatRules {
 function refusals(installation: Installation, text: string): readonly string[] {
   const { value, problems } = parseSystoleYaml(installation, text, "systole.yaml");
   const more = new Problems("systole.yaml");
-  if (problems.length === 0) checkContradictions(value, groupsOf(value, more), more);
-  // Comments will move the lines.
-  return [...problems, ...more.found]
-    .filter(({ severity }) => severity === "error")
-    .map(({ message }) => message.split(" (see also line")[0] ?? "");
+  // Not `checkContradictions`, whose messages name lines that comments will move.
+  const contradictions =
+    problems.length === 0 ? contradictionsIn(placementRulesOf(value.settings, groupsOf(value, more))) : [];
+  return [...errorsAmong([...problems, ...more.found]), ...contradictions].map(({ message }) => message);
 }

@@ -2,7 +2,7 @@
 import { type ClusterModel, specOf } from "@systole/core";
 import { writtenName } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
-import { SECTION } from "../../node/config/feature-settings.js";
+import { sectionOf } from "../../node/config/feature-settings.js";
 import { plannedMoves } from "../../node/config/handover.js";
 import { DATABASE, DISK, SERVICE_AGENTS } from "../../node/config/known-services.js";
 import { lacksThirdVote } from "../../node/config/quorum-sentence.js";
@@ -50,7 +50,7 @@ export async function checklistWarnings(
 }
 
 function hasAlerts(model: ClusterModel): boolean {
-  const receivers: unknown = Reflect.get(model, `${SECTION}alerts`);
+  const receivers = sectionOf(model, "alerts", false);
   return (Array.isArray(receivers) && receivers.length > 0) || (model.providers.notifiers ?? []).length > 0;
 }
 

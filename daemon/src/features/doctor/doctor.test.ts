@@ -159,7 +159,7 @@ export default { kind: "systole.plugin", sdk: "1.0.0", name: "checks", runtimes:
       {
         name: "check-failed",
         text: expect.stringMatching(
-          /^the check throws of the plugin checks has failed: no socket \(in examine .*main.js:2\)$/,
+          /^The check throws of the plugin checks could not be completed\. Reason: no socket \(in examine .*main.js:2\)\.$/,
         ),
       },
       { name: "check-failed", about: ["odd"] },

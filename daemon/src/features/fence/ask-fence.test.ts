@@ -75,7 +75,7 @@ describe("systole fence test", () => {
     const { exitCode, out } = await fence("test", "cluster1");
     expect(exitCode).toBe(0);
     expect(out).toBe(
-      "  level 1: rack knows it, status on\n  level 2: left no route\ncluster1 can be fenced.\n",
+      "  level 1: rack knows it, status on\n  level 2: left failed (no route)\ncluster1 can be fenced.\n",
     );
     expect(requests()).toEqual([]);
   });

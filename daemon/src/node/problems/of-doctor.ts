@@ -61,7 +61,7 @@ export const DOCTOR_PROBLEMS = {
     text: "{resource} has no health check.",
     matters: "If it keeps running but answers with errors or not at all, it may still count as healthy.",
     advice:
-      "Set {setting} with its own URL for {resource} under `resources` in systole.yaml, then run `systole apply`.",
+      "Under `resources` in systole.yaml, give {resource} {setting} with a URL that it serves, then run `systole apply`.",
     meaning: `A service that does not speak HTTP can be [checked with \`tcp\`](resources.md#monitoring-by-a-request). ${WARNING}`,
   },
   "switchover-drops-connections": {
@@ -72,7 +72,7 @@ export const DOCTOR_PROBLEMS = {
     meaning: `Disks and databases are not reported, because they must never run twice. ${WARNING}`,
   },
   "port-blocked": {
-    text: "A firewall blocks TCP port {port} on {node}. {group} uses that port on {owner}.",
+    text: "A firewall on {node} blocks TCP port {port}, which {group} needs.",
     matters: "After a failover to that node, clients would get no answer.",
     advice: "Open the port on {node}, for example with `ufw allow {port}/tcp`.",
     meaning:
