@@ -79,7 +79,7 @@ describe.runIf(mayUseNginx)("check", () => {
   test("fails for an address on which nginx does not listen, which validate reports before the start", async () => {
     const elsewhere = await freePort();
     const parameters = { check: `http://127.0.0.1:${elsewhere}/`, "stub-status": "http://192.0.2.1/" };
-    const at = `nginx does not listen there; it listens on 127.0.0.1 port ${fixture.site.port}`;
+    const at = `nginx does not listen there, but on 127.0.0.1 port ${fixture.site.port}`;
     expect(await fixture.agent.validate(fixture.resource(parameters), live())).toEqual([
       `check=http://127.0.0.1:${elsewhere}/: ${at}`,
       `stub-status=http://192.0.2.1/: ${at}`,

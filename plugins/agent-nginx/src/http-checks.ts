@@ -79,7 +79,7 @@ export function unservedChecks(parameters: CheckParameters, listens: readonly Li
     if (url === undefined || addressFor(url, addresses) !== undefined) return [];
     const ports = [...new Set(addresses.map(({ address, port }) => `${address} port ${port}`))].join(", ");
     const parameter = name === "check" ? "check" : "stub-status";
-    return [`${parameter}=${url.href}: nginx does not listen there; it listens on ${ports || "nothing"}`];
+    return [`${parameter}=${url.href}: nginx does not listen there, but on ${ports || "nothing"}`];
   });
 }
 

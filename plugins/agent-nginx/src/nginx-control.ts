@@ -158,7 +158,7 @@ export class SiteControl {
       if (ending.kind === "left") return failed(`nginx processes ${ending.pids.join(", ")} survive SIGKILL`);
     }
     return failed(
-      `nginx is started again each time it is ended (last pid: ${pids}): find the program that starts it`,
+      `nginx is started again each time it is ended (last pid: ${pids}); find the program that starts it`,
     );
   }
 

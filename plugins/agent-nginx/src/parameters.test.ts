@@ -82,7 +82,7 @@ describe("parameters of nginx", () => {
       { check: "http://x/", "expect-status": "2x" },
       "expect-status=2x: write codes and classes, e.g. 204,3xx",
     ],
-    [[], { "expect-body": "ok" }, "expect-body applies to the page of check: add check=URL"],
+    [[], { "expect-body": "ok" }, "expect-body applies to the page of check; add check=URL"],
   ])("are reported if they are invalid: %j %j", (args, parameters, problem) => {
     expect(read(args, parameters).problems).toEqual([expect.stringContaining(problem)]);
   });

@@ -128,7 +128,7 @@ export function readParameters(resource: ResourceSpec): {
   };
   for (const name of ["expect-status", "expect-body"]) {
     if (given.has(name) && !given.has("check"))
-      problems.push(`${name} applies to the page of check: add check=URL`);
+      problems.push(`${name} applies to the page of check; add check=URL`);
   }
   return { parameters, problems };
 }

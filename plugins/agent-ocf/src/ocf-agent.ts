@@ -40,7 +40,7 @@ interface Suitability {
 }
 
 const NOT_ISOLATED =
-  "OCF agents were not asked whether their parameters are valid: they may change files meanwhile, and preventing that needs `unshare`, mount namespaces and overlayfs";
+  "OCF agents were not asked whether their parameters are valid, because they may change files when asked, and preventing that needs `unshare`, mount namespaces and overlayfs";
 
 const STOPPED = { ok: true, state: "stopped" } as const;
 

@@ -47,7 +47,7 @@ export default definePlugin({
         (text) => text.trim(),
         (error: unknown) => {
           const advice = "`systole init` takes it from --cloud-token-file or from HCLOUD_TOKEN";
-          throw new CloudError("refused", `there is no API token: ${errorText(error)}; ${advice}`);
+          throw new CloudError("refused", `there is no API token (${errorText(error)}); ${advice}`);
         },
       );
     const ownId = async (signal: AbortSignal): Promise<string> => {

@@ -43,7 +43,7 @@ export const commands: Commands = (program, terminal, machine) => {
       parseFuture(text, machine.clock.wallMs()),
     )
     .addOption(spanOption("--for <time>", "how long the fault lasts", MAX_FAULT))
-    .option("--url <url>", "what the client requests; the group's virtual IP unless given", parseUrl)
+    .option("--url <url>", "what the client requests; default: the group's virtual IP", parseUrl)
     .option("--from <node>", "the node that runs the client")
     .addOption(spanOption("--max-gap <time>", "the drill fails if the gap is longer"));
   addShared(command)

@@ -159,7 +159,7 @@ function hasSwitch(model: ClusterModel): boolean {
 
 /** What becomes of the owner's machine in a cluster with fencing. */
 function forecastOf({ fault, owner, watchdog }: Target, model: ClusterModel): string {
-  const fenced = `${owner} will be fenced: its machine is reset or switched off`;
+  const fenced = `${owner} will be fenced, so its machine is reset or powered off`;
   if (watchdog === undefined || hasSwitch(model)) return fenced;
   if (watchdog.timeoutMs === undefined)
     return `${owner} will count as fenced but not be reset, because its watchdog is not armed, so its groups may run on two nodes`;
@@ -176,7 +176,7 @@ function dangersOfFence(target: Target, model: ClusterModel): readonly Obstacle[
   // Unlike a power switch, a disk may still be in reach after the cut.
   const fencesBack = watchdog !== undefined && model.isolation !== "release" && model.isolation !== "freeze";
   if (fault !== "cut-link" || !fencesBack || !devicesOf(model).includes(SHARED_DISK)) return [fenced];
-  const text = `if ${owner} still reaches the shared disk, it may reset the other nodes first, and no node serves until the cut ends`;
+  const text = `if ${owner} still reaches the shared disk, it may reset the other nodes first, and no node serves until the network partition ends`;
   return [fenced, { name: "peers-fenced", text }];
 }
 

@@ -139,7 +139,7 @@ describe("the plan of a drill", () => {
     ["cut-link", BY_QUORUM, ARMED, "stay up, but is reset if the stop takes longer than 5 s"],
     ["cut-link", BY_DISK, ARMED, "alpha will be fenced"],
     ["cut-link", BY_DISK, ARMED, "[peers-fenced]"],
-    ["cut-link", { ...BY_QUORUM, providers: { fenceDevices: ["rack"] } }, ARMED, "reset or switched off"],
+    ["cut-link", { ...BY_QUORUM, providers: { fenceDevices: ["rack"] } }, ARMED, "reset or powered off"],
     ["kill-daemon", BY_QUORUM, { state: "not-armed", waitMs: 12_500 }, "but not be reset"],
     ["freeze-daemon", BY_QUORUM, { state: "not-armed", waitMs: 12_500 }, "which is not armed"],
   ])("says what %s does to a machine with a watchdog (%#)", (fault, model, watchdog, words) => {

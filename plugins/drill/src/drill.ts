@@ -105,7 +105,7 @@ async function follow(
   const { order } = job;
   const out = json === true ? undefined : terminal.out;
   out?.write(`${sanitize(`drill of ${order.group} on ${order.owner}: ${order.fault}`)}\n`);
-  if (job.state === "running") out?.write("It goes on, and undoes its fault, without this terminal.\n");
+  if (job.state === "running") out?.write("It continues, and undoes its fault, without this terminal.\n");
   const report = reportOf(
     await new JobClient(machine, askThrough(machine, runDir)).follow(job, node, out),
     order,

@@ -161,7 +161,7 @@ function parameterProblems(
   const reserved = reservedParameters(description);
   const setBySystole = given
     .filter((name) => reserved.includes(name))
-    .map((name) => `Systole sets ${name}: remove it, and name the plug of each node under hosts`);
+    .map((name) => `Systole sets ${name}; remove it, and name the plug of each node under hosts`);
   const unknown = given
     .filter((name) => !known.includes(name) && !reserved.includes(name))
     .map((name) => `${agent} has no parameter ${name}${didYouMean(name, known) || advice(agent)}`);

@@ -144,7 +144,7 @@ export class HandoverTables {
     this.#session = "failed";
     await session.close();
     reportTo(this.#log)("address.rules-unprotected", {
-      why: "nft cannot own tables, so a reload of the firewall during this move may cut connections; it needs Linux 5.12 and nftables 0.9.9",
+      why: "nft cannot own tables, so a reload of the firewall during this move may drop connections; it needs Linux 5.12 and nftables 0.9.9",
     });
   }
 

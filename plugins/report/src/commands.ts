@@ -39,15 +39,15 @@ export const commands: Commands = (program, terminal, machine) => {
     .description(
       "write one archive for support: event logs, log files and configuration of all nodes, without secrets",
     )
-    .argument("[file]", "name of the new archive; systole-report-TIME.tar.gz unless given")
+    .argument("[file]", "name of the new archive; default: systole-report-TIME.tar.gz")
     .addOption(
       moment(
         machine.clock,
         "--from <time>",
-        "begin at a time, or so long ago, e.g. 2h; 72 hours before the end unless given",
+        "begin at a time, or so long ago, e.g. 2h; default: 72 hours before the end",
       ),
     )
-    .addOption(moment(machine.clock, "--to <time>", "end at a time, or so long ago; now unless given"))
+    .addOption(moment(machine.clock, "--to <time>", "end at a time, or so long ago; default: now"))
     .option("--mask-key <name>", "also mask the values of keys whose name contains this; repeatable", addText)
     .option("--mask <pattern>", "also mask text that matches a regular expression; repeatable", addPattern)
     .addOption(oneNode("report only on this node of the cluster").conflicts("local"))

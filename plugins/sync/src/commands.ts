@@ -28,7 +28,7 @@ export const commands: Commands = (program, terminal, machine) => {
   program
     .command("diff")
     .description("show how the files of a group differ between the nodes")
-    .argument("[group]", "name of the group; unless given, all groups")
+    .argument("[group]", "name of the group; default: all groups")
     .option("--json", "print JSON, without contents of files")
     .addOption(runDir())
     .addHelpText("after", DIFF_HELP)

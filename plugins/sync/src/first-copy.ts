@@ -22,7 +22,7 @@ export async function copyFilesTo(to: string, { call, model }: DaemonContext): P
     const failed = results.find(({ ok }) => !ok);
     if (failed !== undefined)
       throw new Error(
-        `the files of ${group} were not copied: ${namedReason(failed)}; correct that, or join with --keep-files`,
+        `the files of ${group} were not copied (${namedReason(failed)}); correct that, or join with --keep-files`,
       );
     const { reason, changed = false } = results.find(({ node }) => node === to) ?? {};
     if (changed)

@@ -244,7 +244,7 @@ export class MqttTransport implements Transport {
     this.condition = reason;
     this.log.warn("medium.waiting", { reason, retryMs: Math.round(pauseMs) });
     this.receiver?.failed(
-      new SystoleError("TRANSPORT_START_FAILED", `${this.medium} does not work at present: ${reason}.`, {
+      new SystoleError("TRANSPORT_START_FAILED", `${this.medium} does not work at the moment: ${reason}.`, {
         retryable: true,
         details: { medium: this.medium, reason },
       }),

@@ -93,7 +93,7 @@ describe("PacedWriter", () => {
     await vi.advanceTimersByTimeAsync(0);
     writer.disconnect(new Error("gone"));
     await vi.advanceTimersByTimeAsync(0);
-    expect(sent.map(({ state }) => state)).toEqual(["the line was closed meanwhile", "gone"]);
+    expect(sent.map(({ state }) => state)).toEqual(["the line was closed", "gone"]);
     await expect(writer.send(frame(1))).rejects.toThrow("not open");
     const second = line();
     writer.connect(second.write);

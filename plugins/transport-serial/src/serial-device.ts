@@ -63,7 +63,7 @@ class OpenedDevice implements SerialDevice {
   async close(): Promise<void> {
     if (!this.#open) return;
     this.#open = false;
-    await this.#release(new Error("the device was closed meanwhile"));
+    await this.#release(new Error("the device was closed"));
   }
 
   #lose(error: Error): void {

@@ -293,7 +293,7 @@ export class PacedWriter {
     for (let start = 0; start < frame.byteLength; start += CHUNK_BYTES) {
       await this.#untilLineIsFree();
       // If the device was opened again meanwhile, it must not get only the second half of the frame.
-      if (write === undefined || this.#write !== write) throw new Error("the line was closed meanwhile");
+      if (write === undefined || this.#write !== write) throw new Error("the line was closed");
       const chunk = frame.subarray(start, start + CHUNK_BYTES);
       await write(chunk);
       this.#lineFreeAtMs = performance.now() + chunk.byteLength * this.#msPerByte;

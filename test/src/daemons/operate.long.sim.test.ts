@@ -99,7 +99,7 @@ it("heartbeat's commands move groups and edit nodes", async () => {
     expect([line, (await alpha.status()).groups.map(({ owner }) => owner).join()]).toEqual([line, owners]);
   }
   expect(await alpha.systole("compat hb_delnode bravo")).toMatchObject(
-    refusal(/^hb_delnode: bravo is not dead/),
+    refusal(/^hb_delnode: bravo is still running/),
   );
   for (const line of [
     "addnode,third",

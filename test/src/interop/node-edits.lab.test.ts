@@ -56,7 +56,10 @@ function additions(): void {
 function deletions(): void {
   it("a running node cannot be deleted", async () => {
     const refused = await oldCommand(lab.node(SYSTOLE), "hb_delnode", HEARTBEAT);
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("is not dead; stop it first") });
+    expect(refused).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("is still running; stop it first"),
+    });
     // heartbeat's command does not report the result.
     expect(await oldCommand(lab.node(HEARTBEAT), "hb_delnode", SYSTOLE)).toMatchObject(DONE);
     await pause(1500);

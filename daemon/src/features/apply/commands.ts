@@ -16,7 +16,7 @@ export const commands: Commands = (program, terminal, machine) => {
   program
     .command("plan")
     .description("show what a changed configuration would start, stop and move; changes nothing")
-    .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
+    .argument("[file]", "path of a systole.yaml; default: the one that the daemon reads")
     .option("--overwrite", OVERWRITE)
     .option("--json", "print JSON")
     .addOption(runDir())
@@ -27,7 +27,7 @@ export const commands: Commands = (program, terminal, machine) => {
   program
     .command("apply")
     .description("apply a changed configuration on every node; if one node refuses it, none applies it")
-    .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
+    .argument("[file]", "path of a systole.yaml; default: the one that the daemon reads")
     .option("--overwrite", OVERWRITE)
     .option("--no-undo", "keep the change even if a group that was served is not served with it")
     .option(

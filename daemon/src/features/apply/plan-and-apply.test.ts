@@ -44,7 +44,9 @@ const text = (plan: PlanDocument): string => planText(machine, plan, recordingTe
 describe("the plan for groups with home nodes", () => {
   it("does not say that a group is interrupted when it only loses its last resource", async () => {
     const { differences } = await planned(FILE, FILE.replace(", nginx]", "]"));
-    expect(differences?.map(({ cost }) => cost)).toEqual([expect.stringContaining("the others go on")]);
+    expect(differences?.map(({ cost }) => cost)).toEqual([
+      expect.stringContaining("the others keep running"),
+    ]);
   });
 
   it("shows the groups that start and stop, and the resources that restart", async () => {

@@ -29,7 +29,7 @@ const keyCommands: Commands = (config, terminal, machine) => {
   config
     .command("explain")
     .description("show what a key of systole.yaml means")
-    .argument("[key]", "path of the key, such as timings.deadtime; every key unless given", "")
+    .argument("[key]", "path of the key, such as timings.deadtime; default: every key", "")
     .option("--json", "print JSON")
     .addOption(haDir())
     .action(async (key: string, options: { readonly json?: boolean; readonly haDir: string }) =>

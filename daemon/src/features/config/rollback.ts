@@ -51,7 +51,7 @@ async function formerFile(
     .filter((one) => !isOfMembers(one) && one.path[0] !== "file");
   if (settings.length === 0)
     throw refusal(
-      "only the members or a secret file have changed, which no rollback takes back; name an earlier change",
+      "only the members or a secret file have changed, which a rollback cannot revert; choose an earlier change",
     );
 
   const text = withChanges(running, reversed(settings));
@@ -61,7 +61,7 @@ async function formerFile(
   );
   if (gone.length > 0 && options.force !== true)
     throw refusal(
-      `the former configuration needs ${gone.join(", ")}, which is gone; restore that, or add --force`,
+      `the previous configuration needs ${gone.join(", ")}, which is gone; restore that, or add --force`,
     );
   return { path: join(haDir, "systole.yaml"), text, base };
 }

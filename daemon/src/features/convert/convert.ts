@@ -92,7 +92,7 @@ export async function convertFiles(
     );
   } catch (error) {
     if (!(error instanceof Error) || errnoOf(error) !== "CONFIG_INVALID") throw error;
-    terminal.err.write(`systole: not converted: ${sanitize(error.message)}\n`);
+    terminal.err.write(`systole: conversion failed: ${sanitize(error.message)}\n`);
     return EXIT_CODES.notConfigured;
   }
 }

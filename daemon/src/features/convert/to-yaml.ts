@@ -208,7 +208,7 @@ function conversionNotes({ haCf, self }: ThreeFiles): readonly string[] {
     ...(haCf.nodes.length === 0 ? [`ha.cf names no node; systole.yaml names this one, ${self}`] : []),
     ...(haCf.media.some(({ kind }) => kind === "ucast")
       ? [
-          "unicast goes to the addresses of this node's ha.cf: convert on each node, or give `nodes` their addresses and delete them from `media`, and the file is the same everywhere",
+          "unicast goes to the addresses of this node's ha.cf. Convert on each node, or give `nodes` their addresses and delete them from `media`, and the file is the same everywhere",
         ]
       : []),
   ];

@@ -95,7 +95,7 @@ describe("systole fence test", () => {
   it("refuses an unknown node, and names the known ones", async () => {
     const { exitCode, err } = await fence("test", "nobody");
     expect(exitCode).toBe(1);
-    expect(err).toContain("its peers are: cluster1");
+    expect(err).toContain("its peers are cluster1");
   });
 });
 

@@ -51,7 +51,7 @@ export const commands: Commands = (program, terminal, machine) => {
     )
     .option(
       "--ping <address>",
-      "host that shows whether one of two nodes reaches the network; the gateway unless given",
+      "host that shows whether one of two nodes reaches the network; default: the gateway",
     )
     .option("--watchdog", "fence by watchdog: a node that hangs is reset; needs three nodes")
     .option("--no-watchdog", "do not offer that")

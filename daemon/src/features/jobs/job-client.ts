@@ -88,7 +88,7 @@ export class JobClient {
     const gone =
       start.order.kind === "update" ? start.order.nodes.find((node) => !nodes.includes(node)) : undefined;
     if (gone !== undefined)
-      throw refusal(`nothing was changed: ${gone} has left the cluster meanwhile; run the command again`);
+      throw refusal(`nothing was changed: ${gone} has just left the cluster; run the command again`);
     if (failures.length > 0) return `every node must answer; ${failures.join("; ")}`;
     const identity = {
       id: randomUuid(this.machine.system),

@@ -40,9 +40,7 @@ const members = () => import("./edit-members.js");
 function withTokenOptions(command: Command): Command {
   return command
     .addOption(
-      new Option("--for <time>", "how long a token is valid: 15m unless given, at most 1d").argParser(
-        parseSpan,
-      ),
+      new Option("--for <time>", "how long a token is valid, at most 1d; default: 15m").argParser(parseSpan),
     )
     .option(
       "--token-file <file>",
@@ -73,7 +71,7 @@ export const commands: Commands = (program, terminal, machine) => {
       "address of this machine for the other nodes; repeat for each network",
       collect,
     )
-    .option("--keep-files", "do not replace the files that `sync` lists by those of the cluster")
+    .option("--keep-files", "do not replace the files that `sync` lists with those of the cluster")
     .option("--replace-files", "replace files of the service that someone has written on this machine")
     .option("--stop-services", "stop a service that runs with data on this machine")
     .option("--replace-data", "let the cluster's database replace one that has been used on this machine")

@@ -23,7 +23,7 @@ it.each<[Record<string, Copy>, boolean]>([
 
 it.each<[number, boolean, readonly string[], string]>([
   [1, false, [], "nothing can take over. Two nodes switch over, but do not fail over"],
-  [2, false, [], "do not fail over by themselves: add a witness"],
+  [2, false, [], "do not fail over automatically; add a witness"],
   [2, true, [], "takes over automatically"],
   [2, false, ["pdu"], "takes over automatically"],
   [3, false, [], "takes over automatically"],

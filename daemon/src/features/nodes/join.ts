@@ -247,7 +247,7 @@ export async function reach(
   for (;;) {
     const socket = machine.sockets.connect({ host, port }).on("error", () => undefined);
     socket.setTimeout(CONNECT_MS).on("timeout", () => socket.destroy(new Error("it does not answer")));
-    let reason = `${host} does not know this token: it is mistyped, used or expired; \`systole invite\` there makes another`;
+    let reason = `${host} does not know this token, so it is mistyped, used or expired; run \`systole invite\` there for a new one`;
     try {
       await once(socket, "connect", { signal });
       const channel = await openChannel<FromMachine>(socket, token);
@@ -256,8 +256,8 @@ export async function reach(
     } catch (error) {
       reason =
         errnoOf(error) === "ECONNREFUSED"
-          ? `${host} has no open invitation on TCP port ${port}: the token is used or expired, or a firewall refuses; \`systole invite\` there makes another`
-          : `TCP port ${port} of ${host} cannot be used: ${errorText(error)}; check the address and the firewall (docs/ports.md), and try again`;
+          ? `${host} has no open invitation on TCP port ${port}, so the token is used or expired, or a firewall is in the way; run \`systole invite\` there for a new one`
+          : `TCP port ${port} of ${host} cannot be used (${errorText(error)}); check the address and the firewall (docs/ports.md), and try again`;
     }
     socket.destroy();
     if (signal.aborted || machine.clock.nowMs() + RETRY_MS > untilMs)

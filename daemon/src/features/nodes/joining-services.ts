@@ -142,7 +142,7 @@ export class JoiningServices {
       }).catch(errorText);
       if (why !== undefined)
         throw unknownOutcome(
-          `${self} has joined, but has no replica of ${resource} yet: ${why}. The daemon keeps trying; see \`systole status\``,
+          `${self} has joined, but has no replica of ${resource} yet (${why}). The daemon keeps trying; see \`systole status\``,
         );
       sentences.push(
         signal.aborted

@@ -24,7 +24,7 @@ export const commands: Commands = (program, terminal, machine) => {
       ),
     )
     .argument("<name>", "lower-case words joined by -, e.g. queue-depth")
-    .option("--directory <dir>", "directory to write to; unless given, one with the package's name")
+    .option("--directory <dir>", "directory to write to; default: one with the package's name")
     .action(async (kind: string, name: string, options: NewPluginOptions) =>
       (await import("./new-plugin.js")).newPlugin(machine, kind, name, options, terminal),
     );
@@ -65,7 +65,7 @@ const addCommandsForClusters: Commands = (plugin, terminal, machine) => {
     .command("pack")
     .description("build a plugin, and write it with its dependencies into one file for `plugin add`")
     .argument("[path]", "directory of the package", ".")
-    .option("--output <file>", "file to write; NAME-VERSION.tgz unless given")
+    .option("--output <file>", "file to write; default: NAME-VERSION.tgz")
     .action(async (path: string, options: PackOptions) =>
       (await import("./pack-plugin.js")).packPlugin(machine, path, options, terminal),
     );

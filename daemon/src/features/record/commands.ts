@@ -22,7 +22,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .addHelpText("after", HELP);
   record
     .command("show", { isDefault: true })
-    .description("have the cluster confirm this node's state, and show it; the default")
+    .description("have the voters confirm the cluster state on this node, and show it; the default")
     .addOption(runDir())
     .addOption(timeout().default(CONFIRM_SECONDS))
     .option("--json", "print it as JSON, with the text of the configuration")

@@ -43,7 +43,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .action(async (options: AddOptions) => (await import("./add.js")).add(machine, options, terminal));
   addOperation(program, "remove", "stop a group, a virtual IP or a service, and remove it from the cluster")
     .argument("[names...]", "groups or resources")
-    .option("--address <address>", "address; repeatable", collect)
+    .option("--address <address>", "virtual IP; repeatable", collect)
     .option("--service <name>", "service, also if a group has its name; repeatable", collect)
     .option("--group <name>", "remove them only from this group; alone, remove the group")
     .option("--yes", "ask no questions")

@@ -106,7 +106,7 @@ export async function expectLossesAgreed(
   for (const node of model.nodes.filter((one) => mayRun(model, group, one))) {
     const question = { services: node === serving ? [] : services, copy };
     const answer = checked(await askNode(machine, options.runDir, node, "losses", question, ASK_MS), Losses);
-    if (!answer.ok) say(`warning: what ${node} has of this service is not known: ${answer.reason}`);
+    if (!answer.ok) say(`warning: could not check what ${node} has of this service (${answer.reason})`);
     else for (const kind of ["files", "services"] as const) all[kind].push(...answer.value[kind]);
   }
   await expectConsent(machine, all, options, say, "add --everywhere");

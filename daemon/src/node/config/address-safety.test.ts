@@ -147,7 +147,11 @@ describe("the lease of addresses", () => {
   it.each([
     ["2s", "3", /is too long for deadtime 3 s, because.*write `1s`, or `auto`/u],
     ["1500ms", "10", /the kernel counts whole seconds.*write `8s`, or `auto`/u],
-    ["1s", "2", /is too long for deadtime 2 s, because.*write `off`, or in ha\.cf `deadtime 2700ms` or more/u],
+    [
+      "1s",
+      "2",
+      /is too long for deadtime 2 s, because.*write `off`, or in ha\.cf `deadtime 2700ms` or more/u,
+    ],
   ])("refuses a lease of %s with deadtime %s", (written, deadtime, message) => {
     const { agent, problems, text, places } = lease({
       deadtime,

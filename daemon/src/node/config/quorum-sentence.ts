@@ -24,7 +24,7 @@ export function lacksThirdVote(model: ClusterModel): boolean {
 }
 
 const NO_FAILOVER =
-  "switch over, but do not fail over by themselves: add a witness (`systole witness add`) or a third node";
+  "switch over, but do not fail over automatically; add a witness (`systole witness add`) or a third node";
 
 /** For a cluster with a replicated service, which is never promoted in doubt. `hasConsensus`: as the status says now. */
 export function failoverSentence(model: ClusterModel, hasConsensus: boolean): string {
@@ -39,7 +39,7 @@ export function failoverSentence(model: ClusterModel, hasConsensus: boolean): st
     return `If the primary fails, a replica takes over automatically. ${quorumSentence(model)}`;
   return nodes.length === 2
     ? `Two nodes ${NO_FAILOVER}.`
-    : `Without a majority as their quorum, the ${nodes.length} nodes switch over, but do not fail over by themselves; docs/partitions.md shows how to add one.`;
+    : `Without a majority as their quorum, the ${nodes.length} nodes switch over, but do not fail over automatically; docs/partitions.md shows how to add one.`;
 }
 
 export function quorumSentence(model: ClusterModel): string {

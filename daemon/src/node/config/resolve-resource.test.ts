@@ -114,7 +114,11 @@ describe("resolveResource", () => {
     ["systemd:ngnix", "resource.not-found", 'did you mean "nginx.service"?'],
     ["systemd:nano", "resource.not-found", "install it and its program"],
     ["openvpn@office", "resource.not-found", 'did you mean "systemd:openvpn@office"?'],
-    ["systemd:zzzzzz", "resource.not-found", "zzzzzz.service is not installed on this machine; install it and its program"],
+    [
+      "systemd:zzzzzz",
+      "resource.not-found",
+      "zzzzzz.service is not installed on this machine; install it and its program",
+    ],
     ["systemd:nginx::/etc/n.conf", "resource.name-invalid", "which a unit of systemd cannot have"],
     ["systemd:openvpn@", "resource.name-invalid", "NAME@INSTANCE"],
     ["systemd:", "resource.name-invalid", "is not a unit of systemd"],

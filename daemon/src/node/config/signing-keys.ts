@@ -314,7 +314,7 @@ function ofFile(
     return undefined;
   }
   if (!file.ok) {
-    const message = `${path} cannot be read: ${file.reason}; copy it from the other node, or create it with \`openssl rand -hex 32\``;
+    const message = `${path} cannot be read (${file.reason}); copy it from the other node, or create it with \`openssl rand -hex 32\``;
     problems.error(at, "authkeys.key-missing", message);
     return undefined;
   }

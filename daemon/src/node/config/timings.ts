@@ -134,7 +134,7 @@ export const PRESETS: Readonly<Record<PresetName, Preset>> = {
       maxRetransmitDelayMs: 50,
     },
     reason:
-      "physical machines on one good switch or cable that must replace each other at once. A machine that stands still for a tenth of a second loses its groups",
+      "physical machines on one good switch or cable that must replace each other at once. A machine that stalls for a tenth of a second loses its groups",
   },
   lan: {
     times: {

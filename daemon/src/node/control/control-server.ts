@@ -59,7 +59,7 @@ function failure(code: FailureCode, reason: string): ControlResponse {
 
 function unknownPeer(handle: ClusterHandle): string {
   const others = handle.fencing.nodes().map(({ node }) => node);
-  return `this node has no peer of that name; its peers are: ${others.join(", ") || "none"}`;
+  return `this node has no peer of that name; its peers are ${others.join(", ") || "none"}`;
 }
 
 export class ControlServer {

@@ -179,7 +179,7 @@ export class NodeEdits {
     const gone = names.filter((name) => all.includes(name));
     const running = this.running(gone);
     if (running.length > 0 && request.stop !== true)
-      return { ok: false, reason: `${running[0]} is not dead; stop it first` };
+      return { ok: false, reason: `${running[0]} is still running; stop it first` };
     if (
       request.force !== true &&
       this.init.handle.status().policy.record?.conflicts?.["configuration"] !== undefined

@@ -133,7 +133,7 @@ async function examined(
   const digests = sharedAmong(revision?.files ?? { ...request.files, ...files }, loaded.ownFiles ?? []);
   const settings = [
     ...changesBetween(before, after),
-    ...changedFiles(request.files ?? {}, digests, haDirectory, "its present one"),
+    ...changedFiles(request.files ?? {}, digests, haDirectory, "its current one"),
   ];
   const reloaded = facts === undefined ? await reloadedResources(machine, running.model, loaded.model) : [];
   const start = running.start && startSettingsOf(machine.installation, loaded, haDirectory, digests);
@@ -175,7 +175,7 @@ async function refusalsOf(
     isOwn || path === `${ownPath}.former` ? undefined : await machine.files.info(path).catch(() => undefined);
   const sinceMs =
     (isOwn ? history.behindSinceMs : info?.isFile() === true ? info.ctimeMs : undefined) ?? Infinity;
-  const advice = `make that change in this file too (${agreedPath(options.haDirectory)} has the cluster's version), or take it back with \`systole apply --overwrite\``;
+  const advice = `make that change in this file too (${agreedPath(options.haDirectory)} has the cluster's version), or revert it with \`systole apply --overwrite\``;
   for (const sentence of firstOnes(
     takenBack(settings, { changes: history.changes, sinceMs, isOwn, self: model.self }),
   ))

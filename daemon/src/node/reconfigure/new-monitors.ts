@@ -32,7 +32,7 @@ export async function failingMonitors(
     return problem === undefined
       ? []
       : [
-          `${name} runs, but its new monitor would restart it: ${problem}; correct the monitor, or make the service answer first`,
+          `${name} runs, but its new monitor would restart it (${problem}); correct the monitor, or make the service answer first`,
         ];
   });
   return (await Promise.all(asked)).flat();

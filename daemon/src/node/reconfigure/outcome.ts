@@ -19,7 +19,7 @@ const REPORT_MS = 5000;
 
 const NOT_AT_REST = {
   ok: false,
-  reason: "the cluster has not come to rest with the change; see `systole status`",
+  reason: "the cluster has not settled after the change; see `systole status`",
   changed: true,
   mayStillHappen: true,
 };

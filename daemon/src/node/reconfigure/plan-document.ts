@@ -98,7 +98,7 @@ function costOf(steps: readonly PlanStep[]): string {
   const ends = steps.some(({ kind, stops = [] }) => kind === "stop" || kind === "demote" || stops.length > 0);
   if (!ends) return "starts, or gains resources";
   if (steps.every(({ kind, starts = [] }) => kind === "restart" && starts.length === 0))
-    return "loses resources, and the others go on";
+    return "loses resources, and the others keep running";
   return steps.every(({ kind }) => kind === "stop") ? "stops" : "is interrupted";
 }
 
@@ -111,7 +111,10 @@ function stepsOf(change: Change, running: ClusterModel, handle: ClusterHandle): 
     .flatMap((one) => restartsOf(one, groups))
     .map((step) =>
       replicationOf(step.group ?? "", status)?.primary === step.node
-        ? { ...step, why: `${step.why}; all instances restart at once, and nothing can be written meanwhile` }
+        ? {
+            ...step,
+            why: `${step.why}; all instances restart at once, and nothing can be written until they are back`,
+          }
         : step,
     )
     // A group that moves starts on the other node with its new resources.

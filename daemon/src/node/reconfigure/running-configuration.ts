@@ -214,7 +214,7 @@ export class RunningConfiguration {
       const { change, problems, settings = [] } = examined;
       const errors = change?.blockers ?? errorsAmong(problems);
       if (change === undefined || errors.length > 0) return this.kept(errors);
-      if (!how.isWanted()) return { ok: false, reason: "the cluster state has changed meanwhile" };
+      if (!how.isWanted()) return { ok: false, reason: "the cluster state has changed in the meantime" };
       this.textBeforeRevisions ??= this.text;
       const { next, mixing, startKeys: changedKeys } = change;
       const model = mixing ? withGroupsOf(next.model, this.written) : continued(next.model, this.written);
@@ -258,7 +258,7 @@ export class RunningConfiguration {
       const { writeConfiguration } = await import("./replace-configuration.js");
       if (isChanged && text === "") await files.remove(path);
       else if (isChanged && !(await writeConfiguration(files, path, text, before)))
-        throw new Error(`${path} has changed meanwhile; try again`);
+        throw new Error(`${path} has changed in the meantime; try again`);
       if (isInEffect) await this.editRunning(edit);
       return isChanged;
     });
@@ -389,4 +389,4 @@ export class RunningConfiguration {
 
 const keyOf = ({ text, files }: Own): string => JSON.stringify([text, Object.entries(files).toSorted()]);
 
-const KEPT = "the daemon continues with its present configuration; correct the problem and try again";
+const KEPT = "the daemon continues with its current configuration; correct the problem and try again";

@@ -159,7 +159,7 @@ const Group = mapping({
   ),
   stickiness: optional(
     between(0, MAX_SCORE),
-    "Score for staying on the present node, for each resource of the group, e.g. `100`. Default `1`.",
+    "Score for staying on the current node, for each resource of the group, e.g. `100`. Default `1`.",
   ),
   failback: optional(
     Failback,

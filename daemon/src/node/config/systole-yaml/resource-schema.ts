@@ -31,7 +31,7 @@ const Monitor = mapping({
   ),
   grace: optional(
     duration({ leastMs: 100, zero: "none" }),
-    "How long checks may go on timing out before the resource has failed, e.g. `30s`. `0s`: the first check that does not succeed decides. Default `30s`.",
+    "How long checks may keep timing out before the resource has failed, e.g. `30s`. `0s`: the first check that does not succeed decides. Default `30s`.",
   ),
 });
 
