@@ -319,7 +319,7 @@ export class NodeEdits {
     const unheard = unheardNodes(handle.status(), this.members()).join(", ");
     return unheard === ""
       ? "nothing was changed, because the cluster state cannot be written now; `systole status` shows why"
-      : `nothing was changed, because this node has no majority. It cannot reach ${unheard}, which may still be serving. Restore the connection, or run the command there`;
+      : `nothing was changed, because this node has no majority. It cannot reach ${unheard}, which may still run and serve. Restore the connection, or run the command there`;
   }
 
   /** A node that is away learns of the change from the record, if there is consensus and the configuration is in it. */
