@@ -35,7 +35,7 @@ describe("an order for a copy", () => {
 
   it("says what a promotion may lose, which copy is better, and which machine must be off", () => {
     expect(lossesOf(on("bravo", LOST)[0]).join("\n")).toMatch(
-      /may lose the last writes of alpha\.\n.*charlie is furthest ahead, by 3 KiB.*\nMake sure that alpha is off/,
+      /may lose the last writes of alpha\.\n.*charlie is furthest ahead, by 3 KiB.*\nMake sure that alpha is powered off/,
     );
     expect(mayLoseOf({ ...on("bravo", LOST)[0], isDisabled: true })).toBe(
       "every write that the data on bravo lacks",
