@@ -305,7 +305,7 @@ function stillSealing(
   const sealing = present.filter(([, record]) => record.speaks(nowMs) === "sealed").map(([node]) => node);
   return sealing.length === 0
     ? undefined
-    : `${sealing.join(", ")} sends encrypted packets, which this node could no longer open; set receive-only there first`;
+    : `${sealing.join(", ")} sends encrypted packets, which this node could no longer decrypt; set receive-only there first`;
 }
 
 /** The nodes that have not answered a sealed frame within `ANSWER_MS`. */

@@ -67,7 +67,7 @@ it("refuses other changes during a rotation, and finishes it when its node has b
   await halfRotated();
   charlie.cutPower();
   await cluster.until(async () =>
-    expect(await bravo.must("update --status")).toContain("alpha goes on in place of charlie"),
+    expect(await bravo.must("update --status")).toContain("alpha takes over the job from charlie"),
   );
   const reason =
     "a rotation of the shared key, started on charlie, is under way; `systole update --follow` shows it";

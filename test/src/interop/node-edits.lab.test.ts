@@ -58,7 +58,7 @@ function deletions(): void {
     const refused = await oldCommand(lab.node(SYSTOLE), "hb_delnode", HEARTBEAT);
     expect(refused).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining("is not offline; stop it first"),
+      stderr: expect.stringContaining("is still running; stop it first"),
     });
     // heartbeat's command does not report the result.
     expect(await oldCommand(lab.node(HEARTBEAT), "hb_delnode", SYSTOLE)).toMatchObject(DONE);

@@ -10,13 +10,13 @@ Exit codes: 0 nothing to do · 2 something to do · 6 the file has errors · 1 r
 `;
 
 const OVERWRITE =
-  "use this file although it takes back what others have applied since it was written, and replace secret files that differ on other nodes";
+  "use this file even if it reverts changes that others have applied since, and replace secret files that differ on other nodes";
 
 export const commands: Commands = (program, terminal, machine) => {
   program
     .command("plan")
     .description("show what a changed configuration would start, stop and move; changes nothing")
-    .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
+    .argument("[file]", "path of a systole.yaml; default: the one that the daemon reads")
     .option("--overwrite", OVERWRITE)
     .option("--json", "print JSON")
     .addOption(runDir())
@@ -27,18 +27,18 @@ export const commands: Commands = (program, terminal, machine) => {
   program
     .command("apply")
     .description("apply a changed configuration on every node; if one node refuses it, none applies it")
-    .argument("[file]", "path of a systole.yaml; unless given, the one that the daemon reads")
+    .argument("[file]", "path of a systole.yaml; default: the one that the daemon reads")
     .option("--overwrite", OVERWRITE)
     .option("--no-undo", "keep the change even if a group that was served is not served with it")
     .option(
       "--force",
-      "go on although the file has no groups, a changed group is being moved, a node does not answer at its new address, the only transport gets other settings, or deadtime is too short for a new daemon to adopt the groups",
+      "continue even if the file has no groups, a changed group is being moved, a node does not answer at its new address, the only transport gets other settings, or deadtime is too short for a new daemon to adopt the groups",
     )
     .option(
       "--local",
       "load the file on this node alone, because it cannot reach its peers or the daemons are stopped",
     )
-    .option("-y, --yes", "do not ask")
+    .option("-y, --yes", "ask no questions")
     .addOption(haDir("with --local: directory of the configuration files"))
     .addOption(ownName())
     .addOption(runDir())

@@ -193,6 +193,6 @@ async function outcomeOf(machine: Machine, name: string, { runDir, timeout }: Ad
   });
   if (why === undefined)
     return { ok: true, reason: `${name} votes now; keep its folder secret, or delete it` };
-  const reason = `${name} is in the configuration, but does not vote yet: ${why}; see \`systole status\`, or run ${advised`systole node delete ${name}`}`;
+  const reason = `${name} is in the configuration, but does not vote yet (${why}); see \`systole status\`, or run ${advised`systole node delete ${name}`}`;
   return { ok: false, reason, mayStillHappen: true };
 }

@@ -41,7 +41,7 @@ describe("systole fence list", () => {
 
   it("explains the risk without a device", async () => {
     desk.devices = () => Promise.resolve([]);
-    expect((await fence("list")).out).toContain("an unreachable node is taken over unfenced");
+    expect((await fence("list")).out).toContain("an unreachable node are taken over without fencing");
   });
 });
 
@@ -75,7 +75,7 @@ describe("systole fence test", () => {
     const { exitCode, out } = await fence("test", "cluster1");
     expect(exitCode).toBe(0);
     expect(out).toBe(
-      "  level 1: rack knows it, status on\n  level 2: left no route\ncluster1 can be fenced.\n",
+      "  level 1: rack knows it, status on\n  level 2: left failed (no route)\ncluster1 can be fenced.\n",
     );
     expect(requests()).toEqual([]);
   });
@@ -95,7 +95,7 @@ describe("systole fence test", () => {
   it("refuses an unknown node, and names the known ones", async () => {
     const { exitCode, err } = await fence("test", "nobody");
     expect(exitCode).toBe(1);
-    expect(err).toContain("its peers are: cluster1");
+    expect(err).toContain("its peers are cluster1");
   });
 });
 

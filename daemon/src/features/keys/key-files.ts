@@ -93,7 +93,7 @@ export async function revokeKey(
   const peer = report?.peers.find((one) => one.node === name);
   if (peer !== undefined && peer.keys.length > 0 && peer.sends !== "nothing" && options.force !== true) {
     return refuse(
-      `messages of ${name} still arrive with this key, and ${name} would take over the groups of this node; stop its daemon first, or add --force if another machine sends them`,
+      `packets from ${name} still arrive with this key, and ${name} would take over the groups of this node; stop its daemon first, or add --force if another machine sends them`,
     );
   }
   const directory = keysAt(machine.files, directoryOf(machine, options.haDir));

@@ -101,7 +101,7 @@ export function checkFastTimes(
     ...(resources > deadMs ? [`a step for ${resources} resources can take longer`] : []),
   ];
   if (reasons.length === 0) return;
-  const message = `deadtime ${formatMs(deadMs)} is not suitable here: ${reasons.join("; ")}. Groups will move although no node has failed; write 500 ms or more, or use another preset`;
+  const message = `deadtime ${formatMs(deadMs)} is too short here (${reasons.join("; ")}), so groups will move although no node has failed. Write 500 ms or more, or use another preset`;
   problems.warning(times.deadtime?.at ?? WHOLE_FILE, "deadtime.unsuitable", message);
 }
 
@@ -134,7 +134,7 @@ export const PRESETS: Readonly<Record<PresetName, Preset>> = {
       maxRetransmitDelayMs: 50,
     },
     reason:
-      "physical machines on one good switch or cable that must replace each other at once. A machine that stands still for a tenth of a second loses its groups",
+      "physical machines on one good switch or cable that must replace each other at once. A machine that stalls for a tenth of a second loses its groups",
   },
   lan: {
     times: {
@@ -145,7 +145,7 @@ export const PRESETS: Readonly<Record<PresetName, Preset>> = {
       maxRetransmitDelayMs: 250,
     },
     reason:
-      "your own machines on one switch. A busy machine is late by a tenth of a second; a node is dead after ten lost heartbeats",
+      "your own machines on one switch. A busy machine is late by a tenth of a second; a node is offline after ten missed heartbeats",
   },
   vm: {
     times: {
@@ -167,7 +167,7 @@ export const PRESETS: Readonly<Record<PresetName, Preset>> = {
       maxRetransmitDelayMs: 500,
     },
     reason:
-      "machines of a cloud provider. They and their network can pause for seconds, and moving an address takes seconds too",
+      "machines of a cloud provider. They and their network can pause for seconds, and moving a virtual IP takes seconds too",
   },
   wan: {
     times: {

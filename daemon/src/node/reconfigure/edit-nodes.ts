@@ -179,7 +179,7 @@ export class NodeEdits {
     const gone = names.filter((name) => all.includes(name));
     const running = this.running(gone);
     if (running.length > 0 && request.stop !== true)
-      return { ok: false, reason: `${running[0]} is not offline; stop it first` };
+      return { ok: false, reason: `${running[0]} is still running; stop it first` };
     if (
       request.force !== true &&
       this.init.handle.status().policy.record?.conflicts?.["configuration"] !== undefined
@@ -318,8 +318,8 @@ export class NodeEdits {
     if (hasLeader) return undefined;
     const unheard = unheardNodes(handle.status(), this.members()).join(", ");
     return unheard === ""
-      ? "nothing was changed: the cluster state cannot be written now; `systole status` shows why"
-      : `nothing was changed: this node has no majority. It does not reach ${unheard}, which may still run and serve; restore the connection, or run the command there`;
+      ? "nothing was changed, because the cluster state cannot be written now; `systole status` shows why"
+      : `nothing was changed, because this node has no majority. It cannot reach ${unheard}, which may still run and serve. Restore the connection, or run the command there`;
   }
 
   /** A node that is away learns of the change from the record, if there is consensus and the configuration is in it. */
@@ -330,7 +330,7 @@ export class NodeEdits {
     const isMajority = 2 * (all.length - gone.length - absent.length) > all.length;
     if (absent.length === 0 || (isShared && isMajority && status.policy.agreement?.by === "consensus"))
       return undefined;
-    return `nothing was changed: this needs nodes that are unreachable (${absent.join(", ")}); start them, or restore the connection`;
+    return `nothing was changed, because this needs nodes that are unreachable (${absent.join(", ")}); start them, or restore the connection`;
   }
 
   private async agreeOn(
