@@ -5,6 +5,7 @@ import {
   haDir,
   insecure,
   ownName,
+  runDir,
   untilInterrupted,
   wholeNumber,
 } from "@systole/daemon/internal";
@@ -14,13 +15,14 @@ import { SIMULATE_DEFAULTS, type Deed, type Step, SIMULATE_LIMITS } from "./step
 const AFTER_HELP = `
 Examples:
   systole simulate --kill master             show what happens when the daemon on master dies
-  systole simulate --cut master,cluster1     show what happens when two nodes do not hear each other
+  systole simulate --cut master,cluster1     show what happens in a network partition between two nodes
   systole simulate --isolate master --kill master@60
-  systole simulate --lives 1000              simulate random faults: double owners, and the longest outage
+  systole simulate --lives 1000              simulate random faults: split brain, and the longest outage
   systole simulate --hours 1000 --json
 
 A fault happens when the cluster is stable, or "@SECONDS" later. If none is given, the faults are random.
-The simulation only reads the configuration, and changes nothing. docs/simulate.md is the guide.
+Faults that you name happen to the cluster as it is now, if the daemon runs this configuration.
+The simulation changes nothing. docs/simulate.md is the guide.
 `;
 
 function number(what: string, most: number): (text: string) => number {
@@ -82,6 +84,7 @@ export const commands: Commands = (program, terminal, machine) => {
       "simulate faults in this cluster on a virtual clock, and show what would happen, when and why",
     )
     .addOption(haDir())
+    .addOption(runDir())
     .addOption(ownName())
     .addOption(insecure());
   for (const option of stepOptions(steps)) simulate.addOption(option);
@@ -89,7 +92,7 @@ export const commands: Commands = (program, terminal, machine) => {
     .addOption(
       new Option(
         "--lives <count>",
-        `number of random lives; ${SIMULATE_DEFAULTS.lives} unless given`,
+        `number of random runs; ${SIMULATE_DEFAULTS.lives} unless given`,
       ).argParser(wholeNumber(1, SIMULATE_LIMITS.lives)),
     )
     .addOption(
@@ -98,7 +101,7 @@ export const commands: Commands = (program, terminal, machine) => {
         .conflicts("lives"),
     )
     .addOption(
-      new Option("--seed <number>", "seed of the first life; random unless given").argParser(
+      new Option("--seed <number>", "seed of the first run; random unless given").argParser(
         wholeNumber(0, SIMULATE_LIMITS.seed),
       ),
     )
@@ -112,7 +115,7 @@ export const commands: Commands = (program, terminal, machine) => {
       "assume an attribute that agents set: NAME=VALUE, or NODE:NAME=VALUE; repeatable",
       addAttribute,
     )
-    .option("--verbose", "print each random life line by line")
+    .option("--verbose", "print each random run line by line")
     .option("--json", "print JSON")
     .addHelpText("after", AFTER_HELP)
     .action(async (options: Omit<SimulateOptions, "steps">) => {

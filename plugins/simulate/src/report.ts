@@ -34,7 +34,7 @@ function groupLine({ group, servedBy, why, unservedMs, twiceMs }: GroupEnd, outp
       : servedBy.map((name) => sanitize(name)).join(" and ");
   const unserved = unservedMs === 0 ? "never unserved" : `not served for ${durationText(unservedMs)}`;
   const twice =
-    twiceMs === 0 ? "" : `, ${paint(output, "red", `served by two nodes for ${durationText(twiceMs)}`)}`;
+    twiceMs === 0 ? "" : `, ${paint(output, "red", `split brain for ${durationText(twiceMs)}`)}`;
   const reason = why === undefined || servedBy.length === 0 ? "" : ` (${sanitize(why)})`;
   return `  ${sanitize(group)}  ${where}${reason}; ${unserved}${twice}\n`;
 }
@@ -47,7 +47,7 @@ function formatAct({ title, lines, groups, settled, tookMs }: Act, width: number
 }
 
 export function formatWhatIf(
-  { bootMs, atFirst, acts, complaint }: WhatIf,
+  { start, caveats, bootMs, atFirst, acts, complaint }: WhatIf,
   setting: Setting,
   output: Output,
 ): string {
@@ -57,20 +57,24 @@ export function formatWhatIf(
   const first = atFirst.map(
     ({ group, servedBy }) => `${sanitize(group)} on ${servedBy.join(" and ") || "no node"}`,
   );
-  const boot = `All nodes start together, and are stable after ${durationText(bootMs)}: ${first.join(", ")}.
-Times count from that moment.
-
-`;
-  return `${boot}${acts.map((act) => formatAct(act, width, output)).join("\n")}`;
+  const beginning =
+    start === "present"
+      ? [`The simulation begins with the cluster as it is now: ${first.join(", ")}.`, ...caveats]
+      : [
+          ...caveats,
+          `All nodes start together, and are stable after ${durationText(bootMs)}: ${first.join(", ")}.`,
+          "Times count from that moment.",
+        ];
+  return `${beginning.map((line) => sanitize(line)).join("\n")}\n\n${acts.map((act) => formatAct(act, width, output)).join("\n")}`;
 }
 
 interface SeedAdvice {
-  /** Options that `systole simulate --seed N --lives 1 --verbose` needs to use the same configuration. Begins with a blank, or is "". */
+  /** Options that `systole simulate --seed N --lives 1 --verbose` needs to use the same configuration. Begins with a space, or is "". */
   readonly options: string;
 }
 
 function spanWords({ group, lastsMs, fromMs, toMs, seed }: WorstSpan, advice: SeedAdvice): string {
-  const when = `from ${durationText(fromMs)} to ${durationText(toMs)} of life ${seed}`;
+  const when = `from ${durationText(fromMs)} to ${durationText(toMs)} of run ${seed}`;
   return `${sanitize(group)} for ${durationText(lastsMs)}, ${when}\n    to repeat it: ${commandLine`systole simulate --seed ${seed} --lives 1 --verbose`}${advice.options}\n`;
 }
 
@@ -83,31 +87,31 @@ export function formatFindings(
   const { lives, simulatedMs, misfortunes, worstOutage, complaints } = findings;
   if (lives === 0) return "Nothing was simulated.\n";
   const faults = Object.values(misfortunes).reduce((sum, count) => sum + count, 0);
-  const head = `${lives} ${lives === 1 ? "life" : "lives"}, ${durationText(simulatedMs)} of cluster time, ${faults} faults\n`;
+  const head = `${lives} ${lives === 1 ? "run" : "runs"}, ${durationText(simulatedMs)} of cluster time, ${faults} faults\n`;
   const outage =
     worstOutage === undefined
       ? "Longest outage while a node could serve: none\n"
       : `Longest outage while a node could serve: ${spanWords(worstOutage, advice)}`;
   const broken = complaints.map(({ seed, atMs, check, what }) => {
-    return `  life ${seed}, ${durationText(atMs)}: ${sanitize(what)} [${check}]\n`;
+    return `  run ${seed}, ${durationText(atMs)}: ${sanitize(what)} [${check}]\n`;
   });
   const promise =
     complaints.length === 0
       ? ""
       : `${paint(output, "red", "Broken promises of this configuration:")}\n${broken.join("")}`;
-  return `${head}${verdictOfTwo(findings, scene.around, advice, output)}${outage}${promise}`;
+  return `${head}${splitBrainText(findings, scene.around, advice, output)}${outage}${promise}`;
 }
 
 const REMEDY = "a fence device or a witness would prevent that: docs/fencing.md, docs/witness.md";
 
-function verdictOfTwo(
+function splitBrainText(
   { lives, livesWithTwo, worstTwice }: Findings,
   around: Setting["scene"]["around"],
   advice: SeedAdvice,
   output: Output,
 ): string {
-  if (worstTwice === undefined) return `${paint(output, "green", "Never two owners")}\n`;
+  if (worstTwice === undefined) return `${paint(output, "green", "No split brain")}\n`;
   const remedy = around === "fencing" || around === "witness" ? "" : `    ${REMEDY}\n`;
-  const verdict = paint(output, "red", `Two owners in ${livesWithTwo} of ${lives} lives`);
+  const verdict = paint(output, "red", `Split brain in ${livesWithTwo} of ${lives} runs`);
   return `${verdict}; the longest: ${spanWords(worstTwice, advice)}${remedy}`;
 }

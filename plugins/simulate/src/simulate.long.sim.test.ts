@@ -66,7 +66,7 @@ async function simulated(files: Record<string, string | undefined>, given: TestO
     const [deed = "kill", target = ""] = step.split(" ");
     return parseStep(deed as Parameters<typeof parseStep>[0], target);
   });
-  const allOptions = { haDir: made.path, agentsTake: 0.5, ...options, steps: parsed };
+  const allOptions = { haDir: made.path, runDir: `${made.path}/run`, agentsTake: 0.5, ...options, steps: parsed };
   const exitCode = await simulate(
     machine,
     allOptions,
@@ -164,7 +164,7 @@ groups: { web: { resources: [192.0.2.99/24/eth0], prefer: [master, node2], failb
     expect(acts.map(({ groups }) => groups[0]?.servedBy)).toEqual([["node2"], ["master"]]);
   });
 
-  it("shows two owners during a partition without quorum, and one owner after it has healed", async () => {
+  it("shows a split brain during a partition without quorum, and one owner after it has healed", async () => {
     const { acts } = await json({ "ha.cf": WITHOUT_PING }, { steps: ["cut master,cluster1"] });
     expect(acts[0]?.groups[0]).toMatchObject({ servedBy: ["master", "cluster1"], unservedMs: 0 });
     expect(acts[0]?.groups[0]?.twiceMs).toBeGreaterThan(1000);
@@ -234,7 +234,7 @@ describe("systole simulate with random lives", () => {
     const [first, second] = [await simulated({}, given), await simulated({}, given)];
     expect(first).toEqual(second);
     expect(first.exitCode).toBe(0);
-    expect(first.out).toMatch(/^2 lives, .* of cluster time, \d+ faults$/m);
+    expect(first.out).toMatch(/^2 runs, .* of cluster time, \d+ faults$/m);
     const [command = "", seed = "", options = ""] =
       /to repeat it: systole simulate --seed (\d+) --lives 1 --verbose(.*)$/m.exec(first.out) ?? [];
     expect([command, options]).not.toContain("");
@@ -247,7 +247,7 @@ describe("systole simulate with random lives", () => {
   it("finds two owners in a cluster without quorum and fencing, and names the remedies", async () => {
     const { exitCode, out } = await simulated({ "ha.cf": WITHOUT_PING }, { lives: 5, seed: 1 });
     expect(exitCode).toBe(0);
-    expect(out).toMatch(/Two owners in \d+ of 5 lives; the longest: \S+ for/);
+    expect(out).toMatch(/Split brain in \d+ of 5 runs; the longest: \S+ for/);
     expect(out).toContain("docs/witness.md");
   });
 
@@ -261,8 +261,8 @@ describe("systole simulate with random lives", () => {
   it("shows its progress, and prints the result so far when it is interrupted", async () => {
     const { exitCode, out, err } = await simulated({}, { lives: 100_000, seed: 1, isInterrupted: true });
     expect(exitCode).toBe(0);
-    expect(out).toMatch(/Interrupted; so far:\n\d+ (life|lives), /);
-    expect(err).toMatch(/\r0 %: 1 lives, .*Ctrl-C ends it/);
+    expect(out).toMatch(/Interrupted; so far:\n\d+ (run|runs), /);
+    expect(err).toMatch(/\r0 %: 1 runs, .*Ctrl-C ends it/);
   });
 });
 

@@ -21,7 +21,9 @@ import {
   type Terminal,
   WHOLE_FILE,
 } from "@systole/daemon/internal/host";
-import type { MachineFacts } from "@systole/daemon/internal";
+import { DEFAULT_RUN_DIRECTORY, type MachineFacts } from "@systole/daemon/internal";
+import { offlineNodes } from "./present-state.js";
+import { type Start, startOf } from "./running-cluster.js";
 import { RandomLives, type Findings } from "./random-lives.js";
 import { formatFindings, formatLine, formatSetting, formatWhatIf, widthOf } from "./report.js";
 import { settingOf, type Setting, type ConfiguredNode } from "./simulated-cluster.js";
@@ -31,6 +33,8 @@ import { whatIf } from "./what-if.js";
 export interface SimulateOptions extends ConfigurationOptions {
   /** What is to be done, in the order of the command line; empty: random lives. */
   readonly steps: readonly Step[];
+  /** Where the daemon is asked for the present state. Absent: the usual place. */
+  readonly runDir?: string;
   readonly seed?: number;
   readonly lives?: number;
   readonly hours?: number;
@@ -55,25 +59,25 @@ export async function simulate(
   const configuration = await readConfiguration(machine, options, facts);
   if (!configuration.ok) return refuseConfiguration(configuration, terminal.err, "nothing is simulated, ");
   const setting = settingOf(configuration.nodes, configuration.signs, options.agentsTake * 1000);
-  return options.steps.length > 0
-    ? printWhatIf(setting, options, terminal)
-    : liveAtRandom(machine, setting, options, terminal, signal);
+  if (options.steps.length === 0) return liveAtRandom(machine, setting, options, terminal, signal);
+  return printWhatIf(setting, await startOf(machine, options.runDir ?? DEFAULT_RUN_DIRECTORY, configuration.model), options, terminal);
 }
 
-function printWhatIf(setting: Setting, options: SimulateOptions, { out, err }: Terminal): number {
+function printWhatIf(setting: Setting, start: Start, options: SimulateOptions, { out, err }: Terminal): number {
   const steps = inOrder(options.steps);
   const { nodes, ends = [] } = setting.scene;
+  const offline = "status" in start ? offlineNodes(start.status).map(({ name }) => name) : [];
   const excess = (["lives", "hours"] as const).find((name) => options[name] !== undefined);
   const objection =
     excess === undefined
-      ? objectionTo(steps, nodes, [...ends, USERS])
+      ? objectionTo(steps, nodes, [...ends, USERS], offline)
       : `--${excess} is for random faults; remove it, or remove --${options.steps[0]?.deed ?? ""}`;
   if (objection !== undefined) {
     err.write(`systole: ${objection}\n`);
     return EXIT_CODES.usage;
   }
   const seed = options.seed ?? WHAT_IF_SEED;
-  const result = whatIf(setting, steps, seed);
+  const result = whatIf(setting, start, steps, seed);
   if (options.json === true) {
     const document = { kind: "what-if", seed, assumptions: setting.assumptions, ...result };
     out.write(jsonText(document));
@@ -104,7 +108,7 @@ async function liveAtRandom(
     count += 1
   ) {
     const seed = (first + count) % SEEDS;
-    if (isVerbose) out.write(`Life ${seed}\n`);
+    if (isVerbose) out.write(`Run ${seed}\n`);
     lives.live(seed, isVerbose ? (line) => out.write(formatLine(line, width, out)) : undefined);
     progress.show(lives.findings());
     // Yields to the event loop, so that Ctrl-C is handled.
@@ -163,7 +167,7 @@ class Progress {
     this.dueMs = this.clock.nowMs() + EVERY_MS;
     const share = Math.min(1, Math.max(lives / this.lives, simulatedMs / this.simulatedMs));
     const worst = worstOutage === undefined ? "none" : durationText(worstOutage.lastsMs);
-    const line = `${Math.floor(share * 100)} %: ${lives} lives, ${durationText(simulatedMs)}; two owners in ${livesWithTwo}; worst outage ${worst} (Ctrl-C ends it)`;
+    const line = `${Math.floor(share * 100)} %: ${lives} runs, ${durationText(simulatedMs)}; split brain in ${livesWithTwo}; worst outage ${worst} (Ctrl-C ends it)`;
     this.output.write(`\r${line.padEnd(this.shown)}`);
     this.shown = line.length;
   }
@@ -185,6 +189,8 @@ interface ConfigurationOptions {
 type Configuration =
   | {
       readonly ok: true;
+      /** As this machine has it, without assumed attributes. */
+      readonly model: ClusterModel;
       readonly nodes: readonly [ConfiguredNode, ...ConfiguredNode[]];
       readonly signs: boolean;
     }
@@ -218,7 +224,7 @@ export async function readConfiguration(
     const ofArbiter = { ...first.model, self: model.arbiter.name };
     others.push({ model: ofArbiter, blueprint: await composeBlueprint(machine, ofArbiter) });
   }
-  return { ok: true, nodes: [first, ...others], signs: model.providers.authenticator !== undefined };
+  return { ok: true, model, nodes: [first, ...others], signs: model.providers.authenticator !== undefined };
 }
 
 /** Simulated agents set no attributes. Later settings replace earlier ones. */

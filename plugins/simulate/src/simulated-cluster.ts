@@ -98,7 +98,7 @@ function stageOf(nodes: readonly ConfiguredNode[], seed: number, agentsTakeMs: n
   };
   const cluster = new SimulatedCluster(plan, seed);
   cluster.operationMs = agentsTakeMs;
-  // Agents rate all nodes the same, so the rules decide which copy is promoted.
+  // Agents rate all nodes the same, so the rules decide which instance is promoted.
   for (const { promotable, resources } of model.placement?.groups ?? [])
     for (const { name } of promotable === undefined ? [] : resources)
       for (const node of model.nodes) cluster.promotionScores.set(`${node} ${name}`, 1);
@@ -163,14 +163,14 @@ function assumptionsOf(
   const others = decidingQuorums(model).filter((name) => !known.has(name));
   const config = configOf(model, "agent-ipaddr");
   return [
-    `every start and every stop of a resource takes ${agentsTakeMs / 1000} s; --agents-take sets another time`,
+    `every start and every stop of a resource takes ${agentsTakeMs / 1000} s`,
     ...(model.placement?.groups.some(
       ({ rules, promotable }) => (rules ?? promotable?.rules) !== undefined,
     ) === true
-      ? ["agents set no attributes, so rules see only those of the configuration and of --attribute"]
+      ? ["agents set no attributes, so rules see only those that are configured or given"]
       : []),
     ...(model.arbiter === undefined ? [] : [`${model.arbiter.name}: simulated without the delay of calls`]),
-    ...(signs ? [] : ["frames are signed by the simulator: the secret keys of other nodes are not here"]),
+    ...(signs ? [] : ["the nodes accept each other's keys"]),
     ...(devices.length > 0
       ? [
           `${devices.join(", ")}: simulated as one ${watchdog?.byMailbox === true ? "shared disk" : "switch that works, within 0.2 s"}`,
@@ -185,7 +185,7 @@ function assumptionsOf(
     ...(others.length > 0 ? [`${others.join(", ")}: grants every node that reaches it`] : []),
     ...(guardOf(model) === undefined && config !== undefined
       ? [
-          "the addresses of a dead daemon stay on its node, because it has neither a guard nor a lease (docs/addresses.md)",
+          "the virtual IPs of a dead daemon stay on its node, because it has neither a guard nor a lease (docs/addresses.md)",
         ]
       : []),
   ];

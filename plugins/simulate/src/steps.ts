@@ -49,11 +49,12 @@ export function inOrder(steps: readonly Step[]): readonly TimedStep[] {
 /** After these the daemon of the node is gone, and nothing more can be done to it. */
 const ENDS: ReadonlySet<Deed> = new Set(["kill", "power-off", "stop"]);
 
-/** Why the steps are impossible, as a sentence; undefined: they are possible. `ends`: hosts other than nodes that can be cut off. */
+/** Why the steps are impossible, as a sentence; undefined: they are possible. `ends`: hosts other than nodes that can be cut off. `offline`: nodes that are down before the first step. */
 export function objectionTo(
   steps: readonly TimedStep[],
   nodes: readonly string[],
   ends: readonly string[],
+  offline: readonly string[] = [],
 ): string | undefined {
   const gone = new Map<string, Deed>();
   for (const { deed, names } of steps) {
@@ -63,6 +64,7 @@ export function objectionTo(
     }
     const [first = "", second] = names;
     if (first === second) return `--${deed} ${names.join(",")}: a node cannot be cut off from itself`;
+    if (deed !== "cut" && offline.includes(first)) return `--${deed} ${first}: ${first} is offline already`;
     const before = gone.get(first);
     if (before !== undefined && deed !== "cut" && !(deed === "power-off" && before === "kill"))
       return `--${deed} ${first}: after --${before} nothing runs on ${first} any more; remove one of the two, or change their order`;

@@ -1,5 +1,8 @@
 // Runs one cluster with the faults that were asked for, then repairs everything, and records what happens.
+import type { StatusDocument } from "@systole/daemon/internal";
 import { Narrator, Outages, type GroupTimes, type Happening, type SimulatedCluster } from "@systole/sim";
+import { enterState, offlineNodes, placementOf, rateReplicas } from "./present-state.js";
+import type { Start } from "./running-cluster.js";
 import type { Setting } from "./simulated-cluster.js";
 import { describeStep, type TimedStep } from "./steps.js";
 
@@ -23,6 +26,10 @@ export interface Act {
 }
 
 export interface WhatIf {
+  /** `present`: the simulation begins with the state of the running cluster. `fresh`: it begins with healthy nodes that have just started. */
+  readonly start: "present" | "fresh";
+  /** Why it begins with a fresh cluster, or what it lacks of the present state, as sentences. */
+  readonly caveats: readonly string[];
   /** Until the cluster was stable. */
   readonly bootMs: number;
   /** The nodes that serve each group then. */
@@ -36,20 +43,39 @@ export interface WhatIf {
 const QUIET_DEADTIMES = 2;
 const SHORTEST_QUIET_MS = 5000;
 
-export function whatIf(setting: Setting, steps: readonly TimedStep[], seed: number): WhatIf {
+export function whatIf(setting: Setting, from: Start, steps: readonly TimedStep[], seed: number): WhatIf {
   const { cluster } = setting.stage(seed);
+  const status = "status" in from ? from.status : undefined;
+  const start = status === undefined ? "fresh" : "present";
+  if (status !== undefined) rateReplicas(cluster, status);
   for (const name of cluster.names) cluster.start(name);
   const play = new Play(cluster, setting);
-  const bootMs = play.boot();
-  if (bootMs === undefined)
-    return {
-      bootMs: cluster.nowMs,
-      atFirst: [],
-      acts: [],
-      complaint: "the cluster does not become stable by itself",
-    };
+  const bootMs = play.boot(status);
+  if (bootMs === undefined) {
+    const complaint = "the cluster does not become stable by itself";
+    return { start, caveats: [], bootMs: cluster.nowMs, atFirst: [], acts: [], complaint };
+  }
   const atFirst = setting.scene.groups.map(({ key }) => ({ group: key, servedBy: play.servers(key) }));
-  return { bootMs, atFirst, acts: [play.misfortune(steps), play.recovery(steps)] };
+  const caveats =
+    "status" in from
+      ? caveatsOf(from.status, play)
+      : [`The simulation begins with a fresh cluster, because ${from.freshBecause}.`];
+  return { start, caveats, bootMs, atFirst, acts: [play.faults(steps), play.recovery(steps, status)] };
+}
+
+/** Where the simulated cluster differs from the running one. */
+function caveatsOf(status: StatusDocument, play: Play): readonly string[] {
+  const unreachable = offlineNodes(status).filter(({ reason }) => reason !== "stopped");
+  const misplaced = placementOf(status).filter(({ group, node }) => !play.servers(group).includes(node));
+  const unsafe = (status.replication ?? []).filter(({ isFailoverSafe }) => !isFailoverSafe);
+  return [
+    ...unreachable.map(({ name }) => `${status.node} cannot reach ${name}, which is simulated as powered off.`),
+    ...misplaced.map(({ group, node }) => `${group} runs on ${node}, but the simulation could not put it there.`),
+    ...unsafe.map(
+      ({ group }) =>
+        `A failover of ${group} is not safe now, and replication is not simulated. Run \`systole status\` to see why.`,
+    ),
+  ];
 }
 
 class Play {
@@ -68,14 +94,21 @@ class Play {
   ) {
     this.quietMs = Math.max(SHORTEST_QUIET_MS, QUIET_DEADTIMES * scene.deadMs);
     this.limitMs = (scene.patienceMs ?? 0) + 10 * scene.deadMs;
-    this.outages = new Outages(cluster);
+    this.outages = new Outages(cluster, { needsPrimary: true });
     this.narrator = new Narrator(cluster);
     cluster.observers.push(this.narrator, this.outages);
   }
 
   /** How long it took; undefined: it never was stable. */
-  boot(): number | undefined {
+  boot(status: StatusDocument | undefined): number | undefined {
     if (!this.settle()) return undefined;
+    if (status !== undefined)
+      enterState(
+        this.cluster,
+        status,
+        () => this.settle(),
+        (group) => this.servers(group),
+      );
     this.startMs = this.cluster.nowMs;
     this.narrator.take();
     return this.changedMs;
@@ -85,7 +118,7 @@ class Play {
     return this.outages.servers(group);
   }
 
-  misfortune(steps: readonly TimedStep[]): Act {
+  faults(steps: readonly TimedStep[]): Act {
     const before = this.outages.times();
     for (const step of steps) {
       const waitMs = this.startMs + step.atMs - this.cluster.nowMs;
@@ -97,18 +130,20 @@ class Play {
     return this.end("What happens", before, 0);
   }
 
-  /** Repairs everything at once: network, power, daemons, and standby. */
-  recovery(steps: readonly TimedStep[]): Act {
+  /** Repairs the faults at once: network, power, daemons, and standby. Nodes that were offline or in standby before stay so. */
+  recovery(steps: readonly TimedStep[], status: StatusDocument | undefined): Act {
+    const offline = status === undefined ? [] : offlineNodes(status).map(({ name }) => name);
     const { cluster } = this;
     const beginMs = cluster.nowMs;
     const before = this.outages.times();
     this.say("everything is put back");
     cluster.heal();
     for (const node of cluster.nodes.values()) if (node.alive && node.frozen) cluster.thaw(node.name);
-    for (const node of cluster.nodes.values()) if (!node.alive) cluster.start(node.name);
+    for (const node of cluster.nodes.values()) if (!node.alive && !offline.includes(node.name)) cluster.start(node.name);
     for (const { deed, names } of steps) {
       const [name] = names;
-      if (deed === "standby" && name !== undefined && cluster.node(name).alive)
+      if (deed !== "standby" || name === undefined || status?.record?.modes[name] === "standby") continue;
+      if (cluster.node(name).alive)
         cluster.ask(name, { kind: "record", change: { kind: "mode", node: name, mode: "online" } });
     }
     return this.end("When everything is put back", before, beginMs - this.startMs);

@@ -61,7 +61,16 @@ interface WatchedGroup {
 export class Outages implements Observer {
   private readonly groups: readonly WatchedGroup[];
 
-  constructor(private readonly cluster: SimulatedCluster) {
+  /** The groups that only a promoted instance serves. */
+  private readonly promotable: ReadonlySet<string>;
+
+  /** Without `needsPrimary`, any instance of a promotable group serves it. */
+  constructor(
+    private readonly cluster: SimulatedCluster,
+    { needsPrimary = false }: { readonly needsPrimary?: boolean } = {},
+  ) {
+    const rules = needsPrimary ? (cluster.plan.placement?.groups ?? []) : [];
+    this.promotable = new Set(rules.flatMap(({ name, promotable }) => (promotable === undefined ? [] : name)));
     this.groups = cluster.plan.groups.map((spec) => watchedGroup(spec));
   }
 
@@ -75,7 +84,7 @@ export class Outages implements Observer {
     const isWell = nodes.some((node) => this.isWell(node));
     for (const group of this.groups) {
       const { spec, visible } = group;
-      const served = nodes.some(({ running }) => spec.resources.every(({ name }) => running.has(name)));
+      const served = nodes.some((node) => this.serves(node, spec));
       // A group that has not started yet has no users.
       group.hasServed ||= served;
       group.unserved.update(group.hasServed && !served, nowMs);
@@ -103,11 +112,15 @@ export class Outages implements Observer {
 
   /** Nodes that users reach and that run all resources of the group. */
   servers(key: string): readonly string[] {
-    const resources = this.groups.find(({ spec }) => spec.key === key)?.spec.resources ?? [];
-    const serving = this.reachable().filter(({ running }) =>
-      resources.every(({ name }) => running.has(name)),
+    const spec = this.groups.find((group) => group.spec.key === key)?.spec ?? { key, resources: [] };
+    return this.reachable().flatMap((node) => (this.serves(node, spec) ? node.name : []));
+  }
+
+  private serves({ running, promoted }: SimNode, { key, resources }: Pick<GroupSpec, "key" | "resources">): boolean {
+    return (
+      resources.every(({ name }) => running.has(name)) &&
+      (!this.promotable.has(key) || resources.some(({ name }) => promoted.has(name)))
     );
-    return serving.map(({ name }) => name);
   }
 
   private reachable(): readonly SimNode[] {
