@@ -9,6 +9,7 @@ export const FAULTS: readonly GroupCause[] = [
   "node-late",
   "node-restarted",
   "failed",
+  "pings",
   "unheard",
   "partition-healed",
   "isolation",

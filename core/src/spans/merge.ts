@@ -2,7 +2,7 @@
 //
 // At each moment, only nodes whose daemons ran are asked, and nodes that were cut off only if there are no others. Each of them knows best whether it
 // served itself. Any other node served if one of them saw that. If its daemon did not run, all must have seen it, because one may have been lost
-// before it could notice.
+// before it could notice. While a node's record is missing, nodes that were cut off or frozen are not asked at all: the missing node may have served.
 import { entryAt, type NodeTracks, SEAM_MS, type Serving, type Watch } from "./track.js";
 
 export const NO_DAEMON = "no daemon ran";
@@ -41,10 +41,11 @@ export interface Change extends Period {
   readonly fault?: string;
 }
 
-/** Returns a function that gives the spans of a group, which cover the period without holes. `records`: by node. */
+/** Returns a function that gives the spans of a group, which cover the period without holes. `records`: by node. `isComplete`: no node's record is missing. */
 export function spansIn(
   records: ReadonlyMap<string, NodeTracks>,
   period: Period,
+  isComplete = true,
 ): (group: string, hasCopies: boolean) => readonly Span[] {
   const nodes = [...records].map(([node, { watch, groups }]) => {
     return { node, watch, tracks: new Map(groups.map(({ name, track }) => [name, track])) };
@@ -55,11 +56,11 @@ export function spansIn(
       watch,
       track: tracks.get(group) ?? [],
     }));
-    return spansOf(accounts, period, hasCopies);
+    return spansOf(accounts, period, hasCopies, isComplete);
   };
 }
 
-function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolean): readonly Span[] {
+function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolean, isComplete: boolean): readonly Span[] {
   const changes = accounts.flatMap(({ watch, track }) => [...watch, ...track].map(({ atMs }) => atMs));
   const inPeriod = changes.filter((atMs) => atMs > period.fromMs && atMs < period.toMs);
   const moments = [...new Set([period.fromMs, ...inPeriod])].toSorted((one, other) => one - other);
@@ -67,7 +68,7 @@ function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolea
     moments.map((fromMs, index) => ({
       fromMs,
       toMs: moments[index + 1] ?? period.toMs,
-      ...standingAt(accounts, fromMs),
+      ...standingAt(accounts, fromMs, isComplete),
     })),
   );
   // A node that was cut off or paused hears of a handover long after it.
@@ -82,6 +83,9 @@ function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolea
   return joined(
     spans.map((span, index) => {
       const next = spans[index + 1];
+      // A node that comes back needs a moment to learn who serves.
+      if (span.state === "unserved" && span.toMs - span.fromMs < SEAM_MS && next !== undefined && spans[index - 1]?.state === "unknown")
+        return { fromMs: span.fromMs, toMs: span.toMs, state: "unknown", nodes: [] };
       return next !== undefined && isSeam(span, next)
         ? { ...span, state: next.state, nodes: next.nodes }
         : span;
@@ -89,12 +93,14 @@ function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolea
   );
 }
 
-function standingAt(accounts: readonly Account[], atMs: number): Omit<Span, keyof Period> {
+function standingAt(accounts: readonly Account[], atMs: number, isComplete: boolean): Omit<Span, keyof Period> {
   const views = accounts.flatMap(({ node, watch, track }) => {
     const [seen, serving] = [entryAt(watch, atMs), entryAt(track, atMs)];
     return seen === undefined || serving === undefined ? [] : { node, ...seen, serving };
   });
   const whole = views.filter(({ view }) => view === "whole");
+  if (!isComplete && whole.length === 0 && views.some(({ view }) => view === "cut-off"))
+    return { state: "unknown", nodes: [] };
   const asked = whole.length > 0 ? whole : views.filter(({ view }) => view === "cut-off");
   if (asked.length === 0) {
     const members = views.flatMap((one) => one.members ?? []);

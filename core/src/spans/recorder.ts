@@ -21,6 +21,7 @@ export const HISTORY_LIMITS = {
   ofOneGroup: 2000,
   watch: 1000,
   jobs: 200,
+  actions: 500,
 } as const;
 const MAX_FAULT_LENGTH = 100;
 /** A silence that began longer before an early takeover was another one. */

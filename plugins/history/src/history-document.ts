@@ -56,7 +56,7 @@ export function historyDocument(
   const firstMs = Math.min(asked.toMs, ...[...records.values()].flatMap(({ watch }) => watch[0]?.atMs ?? []));
   const period = { fromMs: Math.min(asked.toMs, Math.max(asked.fromMs, firstMs)), toMs: asked.toMs };
   const copied = new Map(status.groups.map(({ key, copyOf }) => [copyOf ?? key, copyOf !== undefined]));
-  const spansOf = spansIn(records, period);
+  const spansOf = spansIn(records, period, records.size === answers.length);
   const groups = [...copied].map(([name, hasCopies]) => groupHistory(name, spansOf(name, hasCopies)));
   const changes = groups.flatMap(({ name, spans }) => changesIn(name, spans, copied.get(name) === true));
   const jobs = jobsAmong([...records.values()].flatMap((record) => record.jobs));
@@ -69,6 +69,7 @@ export function historyDocument(
     marks: marksOf(
       changes,
       jobs.filter(({ result }) => result !== "refused"),
+      [...records.values()].flatMap(({ actions = [] }) => actions),
       period,
     ),
     latest: latest.map((job) => jobMark(job, [], period)),

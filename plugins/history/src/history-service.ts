@@ -15,8 +15,8 @@ import {
   waitFor,
 } from "@systole/daemon/internal/host";
 import type { DaemonContext, DaemonTask, Service } from "@systole/daemon/internal";
-import { noteJob } from "./job-notes.js";
-import { type Job, NodeHistory } from "./node-history.js";
+import { noteAction, noteJob } from "./job-notes.js";
+import { type Action, type Job, NodeHistory } from "./node-history.js";
 
 /** A change is saved within the first time. Without one, the time of the file is renewed after the second. */
 const SAVE = { changedMs: 500, aliveMs: 15_000 } as const;
@@ -30,18 +30,23 @@ export const historyService: Service<Question> = {
   answer: async (question, context) => (await taskOf(context)).since(question.sinceMs),
 };
 
+interface Notes {
+  readonly jobs: Job[];
+  readonly actions: Action[];
+}
+
 const running = oncePerDaemon((): { task?: Promise<HistoryTask> } => ({}));
 
 /** One for each daemon. */
 export function taskOf(context: DaemonContext): Promise<HistoryTask> {
   const path = join(context.directories.state, "history.json");
   return (running(context).task ??= restore(path, context).then(
-    (jobs) => new HistoryTask(jobs, path, context),
+    (notes) => new HistoryTask(notes, path, context),
   ));
 }
 
-/** Gives the daemon the tracks of the file, and returns its jobs. Never rejects. A file that cannot be used is moved aside. */
-async function restore(path: string, { machine, log, handle }: DaemonContext): Promise<Job[]> {
+/** Gives the daemon the tracks of the file, and returns its notes. Never rejects. A file that cannot be used is moved aside. */
+async function restore(path: string, { machine, log, handle }: DaemonContext): Promise<Notes> {
   try {
     const history = v.parse(NodeHistory, parsedJson(await machine.files.text(path)));
     handle.spans.restore(
@@ -49,13 +54,13 @@ async function restore(path: string, { machine, log, handle }: DaemonContext): P
       Math.min(machine.clock.wallMs(), Math.ceil((await machine.files.info(path)).mtimeMs)),
       history.members,
     );
-    return history.jobs;
+    return { jobs: history.jobs, actions: history.actions ?? [] };
   } catch (error) {
-    if (errnoOf(error) === "ENOENT") return [];
+    if (errnoOf(error) === "ENOENT") return { jobs: [], actions: [] };
     const advice = `the history of the other nodes is used. The damaged file is kept as ${path}.damaged`;
     log.warn("state.damaged", { path, advice });
     await machine.files.rename(path, `${path}.damaged`).catch(() => undefined);
-    return [];
+    return { jobs: [], actions: [] };
   }
 }
 
@@ -64,13 +69,13 @@ class HistoryTask implements DaemonTask {
   private readonly writes = new Mutex();
   private readonly endSaving: Cancel;
   private cancelSave: Cancel | undefined;
-  private jobChanges = 0;
+  private noteChanges = 0;
   /** What the file has. Undefined: it must be written. */
   private saved: string | undefined;
   private hasFailed = false;
 
   constructor(
-    private readonly jobs: Job[],
+    private readonly notes: Notes,
     private readonly path: string,
     private readonly context: DaemonContext,
   ) {
@@ -98,11 +103,11 @@ class HistoryTask implements DaemonTask {
   }
 
   private history(): NodeHistory {
-    return { version: 1, members: this.members(), ...this.context.handle.spans.tracks, jobs: this.jobs };
+    return { version: 1, members: this.members(), ...this.context.handle.spans.tracks, ...this.notes };
   }
 
   private hear(entry: JournalEntry): void {
-    if (noteJob(this.jobs, entry)) this.jobChanges += 1;
+    if (noteJob(this.notes.jobs, entry) || noteAction(this.notes.actions, entry)) this.noteChanges += 1;
     this.cancelSave ??= after(background(this.context.machine.clock), SAVE.changedMs, () => {
       this.cancelSave = undefined;
       void this.save();
@@ -114,7 +119,7 @@ class HistoryTask implements DaemonTask {
     const { path, context } = this;
     return this.writes.run(async () => {
       const history = this.history();
-      const state = [context.handle.spans.revision, this.jobChanges, ...history.members].join();
+      const state = [context.handle.spans.revision, this.noteChanges, ...history.members].join();
       try {
         if (state === this.saved)
           await this.context.machine.files.change(path, { modifiedMs: this.context.machine.clock.wallMs() });

@@ -116,7 +116,7 @@ describe("the history", () => {
     expect(one.read(1000, { from: 103 }).groups).toMatchObject([{ unservedMs: 3000 }]);
   });
 
-  it("calls a planned move no failover because one node does not hear the new owner", () => {
+  it("calls a switchover no failover because one node does not hear the new owner", () => {
     const one = cluster();
     one.see(NODES, 0, { groups: { web: "bravo" } });
     one.see(NODES, 100, { groups: { web: undefined } });
@@ -166,6 +166,35 @@ describe("the history", () => {
     expect(told(1000)).toEqual(["outage: alpha was cut off: web restarted on alpha; not served for 30 s"]);
   });
 
+  it("has no record of the time in which the only node that answers was cut off", () => {
+    const { see, lose, read } = cluster();
+    const dead = ["alpha", "charlie"];
+    see(NODES, 0, { groups: { web: "alpha" } });
+    lose(["bravo"], 105, dead);
+    see(["bravo"], 105, { groups: { web: undefined }, dead, isCutOff: true });
+    see(["bravo"], 135, { groups: { web: undefined }, dead });
+    see(["bravo"], 135.1, { groups: { web: "alpha" } });
+    const spans = [{ state: "served" }, { state: "unknown" }, { state: "served" }];
+    expect(read(1000, { silent: dead })).toMatchObject({ groups: [{ spans, servedPercent: 100 }], marks: [] });
+  });
+
+  it("calls the move after a lost ping node a failover, and names the cause", () => {
+    const { see, told } = cluster();
+    const web = { owner: "bravo", cause: "pings", why: "bravo reaches more ping nodes than alpha" } as const;
+    see(NODES, 0, { groups: { web: "alpha" } });
+    see(NODES, 100, { groups: { web: { ...web, state: "stopped" } } });
+    see(NODES, 101, { groups: { web: { ...web, state: "started" } } });
+    expect(told(1000)).toEqual([`failover: ${web.why}: web moved to bravo; not served for 1 s`]);
+  });
+
+  it("gives no length to an outage that is not over", () => {
+    const { see, hear, told } = cluster();
+    see(NODES, 0, { groups: { db: "alpha" } });
+    hear(["alpha"], 100, "resource.failed", { group: "db", resource: "store" });
+    see(NODES, 100, { groups: { db: undefined } });
+    expect(told(103)).toEqual(["outage: store failed on alpha: db stopped; the outage is not over"]);
+  });
+
   it("shows no gap when a peer is quicker to note the first start than the node itself", () => {
     const { see, told } = cluster();
     see(NODES, 0, { groups: { web: undefined } });
@@ -181,7 +210,7 @@ describe("the history", () => {
     one.see(NODES, 166, { groups: { web: "alpha" } });
     expect(one.told(1000)).toEqual([
       expect.stringMatching(
-        /^outage: the nodes did not hear each other: web stayed on alpha; .*served by several nodes for 60 s/,
+        /^outage: network partition: web stayed on alpha; .*split brain for 60 s/,
       ),
     ]);
   });

@@ -92,7 +92,7 @@ export function historyText(document: HistoryDocument, output: Output): string {
       .flatMap((one) => lines(one.text, `${momentText(one.fromMs)}  ${one.kind.padEnd(8)}  `)),
     ...unansweredSentences(unanswered).flatMap((sentence) => [
       "",
-      ...lines(`A record is missing: ${sentence}.`),
+      ...lines(`This history is incomplete, because ${sentence}.`),
     ]),
     "",
   ].join("\n");

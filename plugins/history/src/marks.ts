@@ -1,18 +1,20 @@
 // Finds what happened in a period: one mark for each update, each drill, and each failure or move, however many groups it has changed.
 import { firstOnes } from "@systole/core";
 import { durationText } from "@systole/core/ports";
-import { type Change, NO_DAEMON, type Period } from "@systole/core/spans";
+import { type Change, NO_DAEMON, type Period, SEAM_MS } from "@systole/core/spans";
 import { groupBy } from "@systole/daemon/internal/host";
-import type { Job } from "./node-history.js";
+import type { Action, Job } from "./node-history.js";
 
 /** A change belongs to the mark before it if it begins at most `afterMs` after that has ended, and `withinMs` after it has begun. */
 const TOGETHER = { afterMs: 2000, withinMs: 120_000 } as const;
 
 export interface Mark extends Period {
-  /** `outage`: a failure after which no group has moved. `move`: a planned move or restart. */
+  /** `outage`: a failure after which no group has moved. `move`: a switchover, or a planned restart. */
   readonly kind: "failover" | "outage" | "move" | "update" | "drill";
   /** Of an update or a drill; see `Job`. */
   readonly result?: string;
+  /** Of a `move`: who has asked for it. Absent: no operator has, or the user is not known. */
+  readonly user?: string;
   readonly text: string;
   /** The groups that it has changed, and that of a drill. */
   readonly groups: readonly string[];
@@ -20,16 +22,16 @@ export interface Mark extends Period {
 }
 
 /** In the order of time. `jobs`: each once. */
-export function marksOf(changes: readonly Change[], jobs: readonly Job[], period: Period): readonly Mark[] {
+export function marksOf(changes: readonly Change[], jobs: readonly Job[], actions: readonly Action[], period: Period): readonly Mark[] {
   const ofJobs = new Map(jobs.map((job): [Job, Change[]] => [job, []]));
   const others: Mark[] = [];
   for (const together of simultaneous(changes)) {
-    const mark = markOf(together);
+    const mark = markOf(together, period);
     // A failure is part of a drill, but not of an update.
     const job = jobs.find(
       (one) => isDuring(mark, one, period) && (one.kind === "drill" || mark.kind === "move"),
     );
-    if (job === undefined) others.push(mark);
+    if (job === undefined) others.push(withUser(mark, actions));
     else ofJobs.get(job)?.push(...together);
   }
   return [...others, ...[...ofJobs].map(([job, own]) => jobMark(job, own, period))]
@@ -66,19 +68,29 @@ function isDuring({ fromMs }: Mark, job: Job, period: Period): boolean {
   return fromMs >= job.fromMs && fromMs <= endOf(job, period);
 }
 
-function markOf(changes: readonly Change[]): Mark {
+/** Names the user whose command was under way when a planned change began. */
+function withUser(mark: Mark, actions: readonly Action[]): Mark {
+  const action = actions
+    .filter(({ fromMs, toMs = fromMs }) => fromMs - SEAM_MS <= mark.fromMs && mark.fromMs <= toMs + SEAM_MS)
+    .toSorted((one, other) => Math.abs(one.fromMs - mark.fromMs) - Math.abs(other.fromMs - mark.fromMs))[0];
+  if (mark.kind !== "move" || action === undefined) return mark;
+  return { ...mark, user: action.user, text: `${mark.text}; requested by ${action.user}` };
+}
+
+function markOf(changes: readonly Change[], period: Period): Mark {
   const fault = changes.some(({ twiceMs }) => twiceMs > 0)
-    ? "the nodes did not hear each other"
+    ? "network partition"
     : faultsIn(changes);
   const isFailure =
     fault !== undefined || changes.some(({ from, to }) => from.length === 0 || to.length === 0);
+  const isOngoing = changes.some(({ to, toMs, unservedMs }) => to.length === 0 && unservedMs > 0 && toMs === period.toMs);
   const outcomes = outcomesOf(changes);
   const hasMoved = changes.some(({ from, to }) => from.length > 0 && to.some((node) => !from.includes(node)));
   return {
     kind: !isFailure ? "move" : hasMoved && fault !== NO_DAEMON ? "failover" : "outage",
     fromMs: changes[0]?.fromMs ?? 0,
     toMs: changes.reduce((last, { toMs }) => Math.max(last, toMs), 0),
-    text: `${fault === undefined ? "" : `${fault}: `}${outcomes}; ${costOf(changes)}`,
+    text: `${fault === undefined ? "" : `${fault}: `}${outcomes}; ${isOngoing ? "the outage is not over" : costOf(changes)}`,
     groups: groupsIn(changes),
     changes,
   };
@@ -152,7 +164,7 @@ function costOf(changes: readonly Change[]): string {
   const upTo = groupsIn(changes).length > 1 ? "up to " : "";
   const costs = [
     ...(unservedMs > 0 ? [`not served for ${upTo}${durationText(unservedMs)}`] : []),
-    ...(twiceMs > 0 ? [`served by several nodes for ${upTo}${durationText(twiceMs)}`] : []),
+    ...(twiceMs > 0 ? [`split brain for ${upTo}${durationText(twiceMs)}`] : []),
   ];
   return costs.join(", ") || "no gap";
 }

@@ -31,11 +31,23 @@ const Job = v.object({
 });
 export type Job = v.InferOutput<typeof Job>;
 
+/** An operator's command on this node. */
+const Action = v.object({
+  command: v.string(),
+  user: v.string(),
+  fromMs: v.number(),
+  /** When it was answered. Absent: it has not been. */
+  toMs: v.optional(v.number()),
+});
+export type Action = v.InferOutput<typeof Action>;
+
 export const NodeHistory = v.object({
   version: v.literal(1),
   members: v.array(v.string()),
   watch: v.array(Watch),
   groups: v.array(v.object({ name: v.string(), track: v.array(Serving) })),
   jobs: v.array(Job),
+  /** Absent: the daemon is older than 2.0. */
+  actions: v.optional(v.array(Action)),
 });
 export type NodeHistory = Omit<v.InferOutput<typeof NodeHistory>, keyof NodeTracks> & NodeTracks;

@@ -53,12 +53,13 @@ export async function requestOperation(
 ): Promise<ApplyAnswer> {
   const timeoutMs = Math.round(options.timeout * 1000);
   const isAuthored = request.command === "apply" || request.command === "node";
+  const author = newAuthor(machine);
   const ask = (): Promise<ControlResponse> => {
     const endProgress = showProgress(machine, options.runDir, terminal.err);
     return askOperating(
       machine,
       options.runDir,
-      { ...(isAuthored && { author: newAuthor(machine) }), ...request, timeoutMs },
+      { ...(isAuthored ? { author } : { user: author.user }), ...request, timeoutMs },
       { timeoutMs: timeoutMs + CLIENT_GRACE_MS, untilClosed: endsDaemon(request), changes: true },
     ).finally(endProgress);
   };

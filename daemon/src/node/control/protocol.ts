@@ -42,12 +42,15 @@ const timeoutMs = v.optional(v.pipe(v.number(), v.integer(), v.minValue(1), v.ma
 /** How long a move or ban lasts. Absent: until it is cleared. */
 const forMs = v.optional(v.pipe(v.number(), v.integer(), v.minValue(1)));
 
-/** A request that may say how long its answer may take. */
+/** Who asks, for the event log and the history. The client says so itself, so it grants no permission. */
+const user = v.optional(Name);
+
+/** A request that may say how long its answer may take, and who asks. */
 function timed<const Command extends string, const Entries extends v.ObjectEntries>(
   command: Command,
   entries: Entries,
 ) {
-  return v.object({ command: v.literal(command), ...entries, timeoutMs });
+  return v.object({ command: v.literal(command), ...entries, timeoutMs, user });
 }
 
 /** `fence-test` operates the fence devices, so only root may request it. */
