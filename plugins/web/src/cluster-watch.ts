@@ -1,7 +1,7 @@
 // What `systole web` knows of the cluster: the status, which it asks the daemon for, and the events, which it follows.
 import { errorText } from "@systole/core/errors";
 import {
-  alertsIn,
+  alertsIn, summaryOf,
   askNode,
   askReading,
   followEvents,
@@ -27,7 +27,7 @@ const DEVICES_ANSWER_MS = 30_000;
 const MAX_RECENT = 1000;
 
 export interface Seen {
-  readonly status: StatusDocument & { readonly alerts: ReturnType<typeof alertsIn> };
+  readonly status: StatusDocument & { readonly alerts: ReturnType<typeof alertsIn>; readonly summary: ReturnType<typeof summaryOf> };
   readonly version: string;
   /** The process id of the daemon. */
   readonly pid: number;
@@ -74,7 +74,9 @@ export class ClusterWatch {
     if (!answer.ok || answer.status === undefined)
       throw new Error(answer.reason ?? "the daemon's answer has no status");
     const { status, version, pid } = answer;
-    return { status: { ...status, alerts: alertsIn(status) }, version, pid };
+    const alerts = alertsIn(status);
+    // A daemon older than 2.0 sends no summary.
+    return { status: { ...status, alerts, summary: status.summary ?? summaryOf({ ...status, alerts }) }, version, pid };
   }
 
   /** Asks the service `page` of this node's daemon. Rejects with the reason if there is no answer. */

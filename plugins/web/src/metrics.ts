@@ -1,5 +1,5 @@
 // The metrics of a node, from its status. Each node exports only its own view, so a dead node exports nothing.
-import { nameOfCluster } from "@systole/daemon/internal/host";
+import { nameOfCluster, summaryOf } from "@systole/daemon/internal/host";
 import type { StatusDocument } from "@systole/daemon/internal";
 import type { Seen } from "./cluster-watch.js";
 import { flag, gauge, type Family, type Sample } from "./exposition.js";
@@ -76,14 +76,11 @@ function groupMetrics(status: StatusDocument): readonly Family[] {
     status.groups.flatMap(({ key, copyOf = key, disabledBy }) => (disabledBy === undefined ? [] : [copyOf])),
   );
   const enabled = groupNames(status).filter((group) => !disabled.has(group));
-  const living = new Set<unknown>(status.nodes.flatMap(({ name, state }) => (state === "dead" ? [] : name)));
-  const served = new Set(
-    status.groups.filter((group) => living.has(serverOf(group))).map(({ key, copyOf = key }) => copyOf),
-  );
+  const { down, unmonitored } = status.summary ?? summaryOf(status);
   return [
     gauge(
       "systole_group_serving",
-      "1 if this node serves the group. The sum over all nodes should be 1, or more for a group with copies.",
+      "1 if this node serves the group. The sum over all nodes should be 1, or more for a clone.",
       enabled.map((group) => ({
         labels: { group, copies: status.groups.some(({ copyOf }) => copyOf === group) ? "yes" : undefined },
         value: flag(servesHere(status, group) === true),
@@ -91,8 +88,8 @@ function groupMetrics(status: StatusDocument): readonly Family[] {
     ),
     gauge(
       "systole_group_served",
-      "1 if this node or one that it hears serves the group.",
-      enabled.map((group) => ({ labels: { group }, value: flag(served.has(group)) })),
+      "0 if the group is in an outage, as `systole status` reports it. Absent while the group is not monitored.",
+      enabled.flatMap((group) => (unmonitored.includes(group) ? [] : { labels: { group }, value: flag(!down.includes(group)) })),
     ),
     gauge(
       "systole_group_failover_safe",
@@ -119,7 +116,7 @@ function peerMetrics(status: StatusDocument): readonly Family[] {
     ),
     gauge(
       "systole_link_up",
-      "1 if this node hears the other one over the medium.",
+      "1 if this node reaches the other one over the link.",
       heard.flatMap(({ name, links }) =>
         links.map((link) => ({
           labels: { node: name, medium: link.name },
@@ -130,7 +127,7 @@ function peerMetrics(status: StatusDocument): readonly Family[] {
     {
       name: "systole_heartbeats_late_total",
       type: "counter",
-      help: "Status messages that came later than warntime, since the daemon started.",
+      help: "Heartbeats that came later than warntime, since the daemon started.",
       samples: peers.map(({ name, late }) => ({ labels: { node: name }, value: late?.times ?? 0 })),
     },
     gauge(

@@ -20,7 +20,7 @@ const ANSWER_MS = 5000;
 const NO_OPERATORS =
   "This page is read-only. Run the command, or allow actions with `systole web enable --actions`.";
 const NO_SOCKET =
-  "The daemon accepts no actions from `systole web`. It must run, and name a group of this program's user as `security.operators` in systole.yaml.";
+  "The daemon accepts no actions from `systole web`. Name a group of this program's user as `security.operators` in systole.yaml.";
 
 export interface WebAccess {
   readonly mayAct: boolean;
@@ -117,7 +117,7 @@ export class PageApi {
   }
 
   async #access(user: string | undefined): Promise<WebAccess> {
-    const { operators, runDirectory } = this.init;
+    const { operators, runDirectory, watch } = this.init;
     if (operators.length === 0) return { mayAct: false, refusal: NO_OPERATORS };
     if (user === undefined || !operators.includes(user))
       return {
@@ -130,7 +130,10 @@ export class PageApi {
       { command: "ping" },
       { timeoutMs: ANSWER_MS },
     ).catch(() => undefined);
-    return answer?.ok === true ? { mayAct: true } : { mayAct: false, refusal: NO_SOCKET };
+    if (answer?.ok === true) return { mayAct: true };
+    // This rejects if the daemon is down, which says nothing about permissions.
+    await watch.seen();
+    return { mayAct: false, refusal: NO_SOCKET };
   }
 
   async #act(action: Action, user: string | undefined): Promise<unknown> {
@@ -141,7 +144,7 @@ export class PageApi {
     const { ok, reason = "done" } = await askOperating(
       this.machine,
       runDirectory,
-      { ...action, timeoutMs: ACTION_MS },
+      { ...action, user, timeoutMs: ACTION_MS },
       { timeoutMs: ACTION_MS + ANSWER_MS },
     );
     say(`${action.command} by ${user} ${ok ? "is done" : "has failed"}: ${reason}`);

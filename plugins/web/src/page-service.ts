@@ -150,7 +150,7 @@ async function simulate(
   if (load.isSimulating) throw new Error("another simulation runs on this node; try again when it has ended");
   load.isSimulating = true;
   // The daemon itself may have been started with --insecure, and a simulation sends no frames.
-  const options = ["--json", "--insecure", `--ha-dir=${directories.ha}`, `--node=${model().self}`, ...faults];
+  const options = ["--json", "--insecure", `--ha-dir=${directories.ha}`, `--run-dir=${directories.run}`, `--node=${model().self}`, ...faults];
   const node = [
     "nice",
     "-n",

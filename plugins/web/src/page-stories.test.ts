@@ -2,15 +2,16 @@
 import { expect, it } from "vitest";
 import { storiesOfMark } from "./page-stories.js";
 
-/** Each story maps seconds to the names of its steps. The mark begins at 100 s. */
+/** Each story maps seconds to the names of its steps. The mark begins at 100 s, and the one before it has ended at 95 s. */
 function shown(...stories: Record<number, string>[]): string[][] {
   const all = stories.map((story) => ({
+    began: new Date(1000 * Number(Object.keys(story)[0])).toISOString(),
     steps: Object.entries(story).map(([at, name]) => ({
       name,
       time: new Date(1000 * Number(at)).toISOString(),
     })),
   }));
-  return storiesOfMark(all as never, 100_000).map(({ steps }) => steps.map(({ name }) => name));
+  return storiesOfMark(all as never, 100_000, 95_000).map(({ steps }) => steps.map(({ name }) => name));
 }
 
 it("tells what nodes have done in its order, without the causes of earlier marks", () => {
@@ -25,4 +26,10 @@ it("tells what nodes have done in its order, without the causes of earlier marks
 
 it("tells what a node has seen if the nodes that have acted do not answer", () => {
   expect(shown({ 101: "group.seen" })).toEqual([["group.seen"]]);
+});
+
+it("leaves out the failback just before a failover", () => {
+  expect(
+    shown({ 94: "group.claimed", 99: "resource.stopped" }, { 100: "node.changed", 101: "group.claimed" }),
+  ).toEqual([["node.changed", "group.claimed"]]);
 });

@@ -36,6 +36,8 @@ export const StoryQuestion = v.object({
   since: v.optional(Since),
   from: v.optional(Moment),
   to: v.optional(Moment),
+  /** The end of the mark before the one from `from` to `to`. */
+  after: v.optional(Moment),
 });
 
 /** An event for people. */
@@ -94,7 +96,7 @@ export class Journals {
   }
 
   /** Runs `systole explain` as a process, because its search for causes would delay the health checks. */
-  async stories({ name, since, from = since, to }: v.InferOutput<typeof StoryQuestion>): Promise<StoryList> {
+  async stories({ name, since, from = since, to, after }: v.InferOutput<typeof StoryQuestion>): Promise<StoryList> {
     const period = [
       ...(from === undefined ? [] : [`--since=${from}`]),
       ...(to === undefined ? [] : [`--at=${to}`]),
@@ -110,7 +112,7 @@ export class Journals {
       );
     const found = document as ExplainDocument;
     const wanted =
-      to === undefined ? found.stories : storiesOfMark(found.stories, Date.parse(from ?? "") || 0);
+      to === undefined ? found.stories : storiesOfMark(found.stories, Date.parse(from ?? "") || 0, Date.parse(after ?? "") || 0);
     const stories = wanted.slice(-MAX_STORIES).map(({ began, unserved, steps, leftOut = 0 }) => ({
       beganMs: Date.parse(began),
       unservedMs: Math.max(0, ...unserved.map(({ ms }) => ms)),
@@ -122,11 +124,15 @@ export class Journals {
   }
 }
 
-/** In the order in which they began. Those in which nodes only watch are left out, unless the journals have no others. */
-export function storiesOfMark(all: ExplainDocument["stories"], fromMs: number): ExplainDocument["stories"] {
+/** In the order in which they began. Those in which nodes only watch are left out, unless the journals have no others. `afterMs`: the end of the previous mark. */
+export function storiesOfMark(all: ExplainDocument["stories"], fromMs: number, afterMs = 0): ExplainDocument["stories"] {
+  const isOfPrevious = ({ began, steps }: (typeof all)[number]): boolean =>
+    Date.parse(began) < afterMs &&
+    !steps.some(({ name, time }) => name === "group.claimed" && Date.parse(time) > afterMs);
   const stories = all
+    .filter((story) => !isOfPrevious(story))
     .map((story) => {
-      const steps = story.steps.filter(({ time }) => Date.parse(time) >= fromMs - CAUSE_MS);
+      const steps = story.steps.filter(({ time }) => Date.parse(time) >= Math.max(afterMs, fromMs - CAUSE_MS));
       return { ...story, steps, began: steps[0]?.time ?? story.began };
     })
     .toSorted((one, other) => Date.parse(one.began) - Date.parse(other.began));

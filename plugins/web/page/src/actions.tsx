@@ -6,6 +6,8 @@ import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { ask, useAnswer, type Answer } from "./cluster.js";
 import { Command, Missing, useFirst, Words } from "./elements.js";
 
+const RETRY_MS = 2000;
+
 export const ProposeAction = createContext<(action: Action) => void>(() => undefined);
 
 export function ActionButton({ action, label }: { action: Action; label: string }): VNode {
@@ -19,8 +21,8 @@ export function ActionButton({ action, label }: { action: Action; label: string 
 
 type Description = readonly [title: string, effect: string, command: string];
 
-/** `movesLast`: the cluster can keep a move in its record. */
-function describe(action: Action, movesLast: boolean): Description {
+function describe(action: Action, { coordinator, record }: StatusDocument): Description {
+  const movesLast = coordinator !== undefined;
   switch (action.command) {
     case "move":
       return [
@@ -63,13 +65,13 @@ function describe(action: Action, movesLast: boolean): Description {
     case "node-mode":
       return action.mode === "online"
         ? [
-            `Let ${action.node} run its groups`,
-            "The node takes back the groups that belong on it.",
+            record?.modes[action.node ?? ""] === undefined ? `Fail back to ${action.node}` : `Bring ${action.node} online`,
+            "The node may run groups, and takes back those that prefer it.",
             commandLine`systole node online ${action.node}`,
           ]
         : [
-            `Put ${action.node} in ${action.mode}`,
-            "The node hands its groups over to other nodes.",
+            record === undefined ? `Hand the groups of ${action.node} over` : `Put ${action.node} in ${action.mode}`,
+            record === undefined ? "The node hands its groups over to other nodes once." : "The node hands its groups over, and takes none until you bring it online.",
             commandLine`systole node ${action.mode} ${action.node}`,
           ];
   }
@@ -90,7 +92,7 @@ export function ActionDialog({ action, status, isStale, closed }: DialogProps): 
   useEffect(() => dialog.current?.showModal(), []);
   // The button that had the focus is disabled while the action runs.
   useEffect(() => close.current?.focus(), [isRunning]);
-  const [title, effect, line] = describe(action, status.coordinator !== undefined);
+  const [title, effect, line] = describe(action, status);
   const isPossible = plan?.value !== undefined && plan.value.refused === undefined && !isStale && !isRunning;
   return (
     <dialog ref={dialog} onClose={closed} aria-label={title}>
@@ -109,6 +111,7 @@ export function ActionDialog({ action, status, isStale, closed }: DialogProps): 
           <Words text={access.refusal} />
         </p>
       )}
+      {result?.problem !== undefined && <MoveFailure action={action} status={status} />}
       {(isRunning || result?.problem !== undefined) && (
         <Missing answer={result} meanwhile="Waiting for the cluster" />
       )}
@@ -131,6 +134,25 @@ export function ActionDialog({ action, status, isStale, closed }: DialogProps): 
   );
 }
 
+/** What has gone wrong on the target of a move. */
+function MoveFailure({ action, status }: Pick<DialogProps, "action" | "status">): VNode | null {
+  if (action.command !== "move") return null;
+  const { reason } =
+    status.groups
+      .filter(({ key, copyOf = key }) => copyOf === action.group)
+      .flatMap(({ obstacles = [], failures = [] }) => [...obstacles, ...failures])
+      .find(({ node }) => node === action.to) ?? {};
+  if (reason === undefined) return null;
+  return (
+    <p class="note bad">
+      <strong>
+        {action.group} could not start on {action.to}.
+      </strong>{" "}
+      Cause: <Words text={reason} />
+    </p>
+  );
+}
+
 interface ActionState {
   readonly plan: Answer<Preview> | undefined;
   readonly result: Answer<{ readonly reason: string }> | undefined;
@@ -140,7 +162,14 @@ interface ActionState {
 /** `run` asks for the plan again, and sends the action only if it is still the one that the operator has read. */
 function useAction(action: Action): ActionState & { readonly run: () => Promise<void> } {
   const [state, setState] = useState<ActionState>({ plan: undefined, result: undefined, isRunning: false });
-  useEffect(() => void ask<Preview>("plan", action).then((plan) => setState({ ...state, plan })), [action]);
+  // A plan that could not be fetched is asked for again, so that the dialog recovers with the daemon.
+  useEffect(() => {
+    if (state.plan?.value !== undefined) return undefined;
+    const fetchPlan = (): void =>
+      void ask<Preview>("plan", action).then((plan) => setState((before) => ({ ...before, plan })));
+    const timer = setTimeout(fetchPlan, state.plan === undefined ? 0 : RETRY_MS);
+    return () => clearTimeout(timer);
+  }, [action, state.plan]);
   const run = async (): Promise<void> => {
     setState({ ...state, result: undefined, isRunning: true });
     const plan = await ask<Preview>("plan", action);

@@ -21,8 +21,8 @@ const REST_FACTOR = 4;
 let changes = 0;
 
 export type Answer<Value> =
-  | { readonly value: Value; readonly problem?: undefined }
-  | { readonly value?: undefined; readonly problem: string };
+  | { readonly value: Value; readonly problem?: undefined; readonly isLoggedOut?: undefined }
+  | { readonly value?: undefined; readonly problem: string; readonly isLoggedOut?: true };
 
 /** Browsers refuse a relative address when that of the page contains a password. */
 function addressOf(path: string): URL {
@@ -42,6 +42,7 @@ export async function ask<Value>(path: string, body?: object, timeoutMs = ANSWER
     const response = await fetch(addressOf(path), { ...post, signal: limit.signal });
     if (path === "actions") changes += 1;
     if (response.ok) return { value: (await response.json()) as Value };
+    if (response.status === 401) return { problem: "your login is no longer accepted", isLoggedOut: true };
     const isJson = response.headers.get("content-type")?.includes("json") === true;
     return {
       problem: isJson ? ((await response.json()) as { reason: string }).reason : await response.text(),
@@ -100,12 +101,15 @@ export interface Cluster {
   readonly ageMs: number;
   /** Why the status may no longer be true. Undefined: it is fresh, or the first one is on its way. */
   readonly problem: string | undefined;
+  /** The server refuses the login. */
+  readonly isLoggedOut: boolean;
 }
 
 export function useCluster(): Cluster {
   const [known, setKnown] = useState<Omit<Cluster, "ageMs"> & { atMs: number }>({
     status: undefined,
     problem: undefined,
+    isLoggedOut: false,
     atMs: Date.now(),
   });
   useEffect(() => {
@@ -117,7 +121,7 @@ export function useCluster(): Cluster {
       // The age grows while an answer is awaited.
       if (isAsking) return setKnown((before) => ({ ...before }));
       isAsking = true;
-      const { value: status, problem } = await ask<StatusDocument>("status", undefined, STATUS_MS);
+      const { value: status, problem, isLoggedOut = false } = await ask<StatusDocument>("status", undefined, STATUS_MS);
       isAsking = false;
       // The stream of events is silent after its node has died, and the page may have followed its address to another.
       const now = JSON.stringify([
@@ -128,7 +132,7 @@ export function useCluster(): Cluster {
       if (now !== shown) changes += 1;
       shown = now;
       // The wall clock also counts the time in which a phone or laptop sleeps.
-      setKnown((before) => ({ ...before, problem, ...(status && { status, atMs: Date.now() }) }));
+      setKnown((before) => ({ ...before, problem, isLoggedOut, ...(status && { status, atMs: Date.now() }) }));
     };
     const regularly = setInterval(() => void renew(), ASK_EVERY_MS);
     const endFollowing = followEvents(() => {

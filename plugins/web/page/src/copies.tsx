@@ -1,4 +1,4 @@
-// The copies of a replicated resource: the role, lag and progress of each, and whether a failover would be safe.
+// The replicas of a replicated resource: the role, lag and progress of each, and whether a failover would be safe.
 import type { VNode } from "preact";
 import { Badge, Words } from "./elements.js";
 import type { Group, Replica, Replication, Tone } from "./states.js";
@@ -17,7 +17,7 @@ function bytesText(bytes: number): string {
   return `${Math.round(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
-export function CopyState({ copy }: { copy: Replica }): VNode {
+export function ReplicaState({ copy }: { copy: Replica }): VNode {
   const { state, isSynchronous, lagBytes, progress } = copy;
   const details = [
     ...(state === "following" ? [isSynchronous ? "synchronous" : "asynchronous"] : []),
@@ -26,7 +26,7 @@ export function CopyState({ copy }: { copy: Replica }): VNode {
   ];
   return (
     <>
-      <Badge state={[state === "unknown" ? "not heard" : state, TONES[state] ?? "warn"]} />{" "}
+      <Badge state={[state === "unknown" ? "unreachable" : state === "following" ? "streaming" : state, TONES[state] ?? "warn"]} />{" "}
       {progress !== undefined && <progress value={progress} aria-label="Progress" />}{" "}
       <span class="quiet">{details.join(", ")}</span>
     </>
@@ -44,22 +44,33 @@ export function Failover({ replication }: { replication: Replication }): VNode {
   );
 }
 
+/** Why the group is where it is. The reason is that of its last move, and may be over. */
+export function Placement({ group: { why, servers, isMonitored } }: { group: Group }): VNode | null {
+  if (why === "" || !isMonitored) return null;
+  return (
+    <span class="reason">
+      {servers.length > 0 ? "Reason for this placement" : "Reason"}: <Words text={why} />
+    </span>
+  );
+}
+
 /** The forecast of any group, without what `Failover` says of a primary. */
-export function Risks({ group: { risks, replication } }: { group: Group }): VNode {
+export function Risks({ group: { risks, replication, isMonitored } }: { group: Group }): VNode | null {
+  if (!isMonitored) return null;
   const others = risks?.filter(({ without }) => without !== replication?.primary) ?? [];
   return (
     <>
       {risks?.length === 0 && replication === undefined && <Badge state={["a failover is safe", "good"]} />}
       {others.map(({ without, why }) => (
-        <span key={without}>
-          <Badge state={[`not served if ${without} fails`, "warn"]} /> <Words text={why} />{" "}
+        <span key={without} class="reason">
+          <Badge state={[`not served if ${without} fails`, "warn"]} /> In that case: <Words text={why} />
         </span>
       ))}
     </>
   );
 }
 
-export function Copies({ replication }: { replication: Replication }): VNode {
+export function Replicas({ replication }: { replication: Replication }): VNode {
   return (
     <div class="row detail">
       <span>
@@ -69,7 +80,7 @@ export function Copies({ replication }: { replication: Replication }): VNode {
         .filter(({ state }) => state !== "primary")
         .map((copy) => (
           <span key={copy.node}>
-            {copy.node} <CopyState copy={copy} />
+            {copy.node} <ReplicaState copy={copy} />
           </span>
         ))}
     </div>

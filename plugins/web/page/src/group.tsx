@@ -2,8 +2,8 @@
 import type { StatusDocument } from "@systole/web/documents";
 import type { VNode } from "preact";
 import { ActionButton } from "./actions.js";
-import { CopyState, Failover, Risks } from "./copies.js";
-import { Badge, counted, linkTo, Section, Table, Words } from "./elements.js";
+import { ReplicaState, Failover, Placement, Risks } from "./copies.js";
+import { Badge, counted, linkTo, Section, Table } from "./elements.js";
 import { Problems } from "./now.js";
 import {
   alertsAbout,
@@ -12,7 +12,7 @@ import {
   nodeState,
   RUN_STATES,
   stateOn,
-  unservedState,
+  troubleOf,
   type Group,
   type Node,
 } from "./states.js";
@@ -30,13 +30,12 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
     <>
       <p class="lead">
         <Badge
-          state={group.isServed ? [`served by ${group.servers.join(", ")}`, "good"] : unservedState(group)}
+          state={troubleOf(group) ?? [`served by ${group.servers.join(", ")}`, "good"]}
         />{" "}
-        <Words text={group.why} />
         {group.replication !== undefined && !group.isDisabled && (
           <Failover replication={group.replication} />
         )}{" "}
-        <Risks group={group} />
+        <Placement group={group} /> <Risks group={group} />
       </p>
       <GroupActions group={group} status={status} />
       <Problems alerts={alertsAbout(group, status)} status={status} />
@@ -58,7 +57,7 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
                 </th>
                 <td>{owner ?? "–"}</td>
                 <td>
-                  <Badge state={RUN_STATES[state]} /> {failures > 0 && counted(failures, "failure")}
+                  <Badge state={group.isMonitored ? RUN_STATES[state] : ["not monitored", "warn"]} /> {failures > 0 && counted(failures, "failure")}
                   <small>{reason}</small>
                 </td>
               </tr>
@@ -115,7 +114,7 @@ function NodeRow({ node, group, status }: { node: Node; group: Group; status: St
         <small>{nodeState(node, status)[0]}</small>
       </th>
       <td>
-        {copy === undefined ? state === undefined ? "–" : <Badge state={state} /> : <CopyState copy={copy} />}
+        {copy === undefined ? state === undefined ? "–" : <Badge state={state} /> : <ReplicaState copy={copy} />}
         {copy?.why !== undefined && <small>{copy.why}</small>}
         {failed !== undefined && (
           <small>
@@ -123,7 +122,7 @@ function NodeRow({ node, group, status }: { node: Node; group: Group; status: St
             {failed.reason !== undefined && `; the last: ${failed.reason}`}
           </small>
         )}
-        {wish === "move" && <small>moved here by an operator</small>}
+        {wish === "move" && <small>{group.servers.includes(name) ? "moved here by an operator" : "preferred by an operator, but not running here"}</small>}
       </td>
       <td>
         <div class="row">

@@ -2,10 +2,10 @@
 import type { HistoryDocument, StatusDocument } from "@systole/web/documents";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { Copies, Risks } from "./copies.js";
-import { Badge, durationText, linkTo, Section, timeText, useFirst, Words } from "./elements.js";
-import { PERIODS, Strip } from "./history.js";
-import { alertsAbout, membersOf, unservedState, type Group } from "./states.js";
+import { Placement, Replicas, Risks } from "./copies.js";
+import { Badge, durationText, linkTo, Section, timeText, useFirst } from "./elements.js";
+import { Legend, PERIODS, Strip } from "./history.js";
+import { alertsAbout, membersOf, troubleOf, type Group } from "./states.js";
 
 /** So many fit a screen of 1920 by 1080. */
 const FIRST_GROUPS = 60;
@@ -57,7 +57,7 @@ export function Groups({ groups, status, history, period }: GroupsProps): VNode 
       )}
     </div>
   );
-  const served = groups.filter(({ isServed }) => isServed).length;
+  const served = groups.filter((group) => troubleOf(group) === undefined).length;
   return (
     <Section title="Groups" count={`${served} of ${groups.length} served`} aside={controls}>
       <ul class={found.length > FEW_GROUPS ? "groups many" : "groups"}>
@@ -69,6 +69,7 @@ export function Groups({ groups, status, history, period }: GroupsProps): VNode 
         <p class="quiet">{wanted === "" ? "No group is configured." : "No group matches."}</p>
       )}
       {more}
+      <Legend nodes={membersOf(status).map(({ name }) => name)} />
     </Section>
   );
 }
@@ -79,19 +80,19 @@ function GroupItem({
   status,
   history,
 }: Pick<GroupsProps, "status" | "history"> & { group: Group; hasProblem: boolean }): VNode {
-  const { name, isServed, servers, why } = group;
+  const { name, servers } = group;
   const past = history?.groups.find((one) => one.name === name);
   const members = membersOf(status);
   const isLate = members.some((node) => node.silentMs !== undefined && servers.includes(node.name));
   const who = servers.length > 3 ? `${servers.length} nodes` : servers.join(", ");
-  const remark = isLate ? ", late" : hasProblem ? ", has a problem" : "";
+  const remark = isLate ? ", unreachable" : hasProblem ? ", has a problem" : "";
   return (
     <li aria-label={name}>
       <div class="heading">
         <a href={linkTo("group", name)} title={name}>
           {name}
         </a>
-        <Badge state={isServed ? [who + remark, remark === "" ? "good" : "warn"] : unservedState(group)} />
+        <Badge state={troubleOf(group) ?? [who + remark, remark === "" ? "good" : "warn"]} />
         <span class="quiet detail">
           {resourcesOf(group)
             .filter((resource) => resource !== name)
@@ -108,9 +109,9 @@ function GroupItem({
       ) : (
         <Strip group={past} history={history} nodes={members.map((node) => node.name)} />
       )}
-      {group.replication !== undefined && !group.isDisabled && <Copies replication={group.replication} />}
+      {group.replication !== undefined && !group.isDisabled && <Replicas replication={group.replication} />}
       <small class="detail">
-        <Words text={why} /> {group.risks?.length !== 0 && <Risks group={group} />}
+        <Placement group={group} /> {group.risks?.length !== 0 && <Risks group={group} />}
       </small>
     </li>
   );

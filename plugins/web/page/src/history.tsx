@@ -32,7 +32,7 @@ const KINDS: Readonly<Record<Mark["kind"], readonly [sign: string, noun: string]
   failover: ["F", "failover"],
   update: ["U", "update"],
   drill: ["D", "drill"],
-  move: ["M", "planned move"],
+  move: ["M", "switchover"],
 };
 const SPAN_WORDS = {
   unserved: "not served",
@@ -58,11 +58,10 @@ function linkToMark({ kind, fromMs }: Mark, group = ""): string {
   return linkTo("mark", `${kind} ${fromMs} ${group}`);
 }
 
-/** The latest first, but planned moves after all others. */
+/** The latest mark comes first. The others follow from new to old, with switchovers last. */
 function byImportance(marks: readonly Mark[]): readonly Mark[] {
-  return marks
-    .toReversed()
-    .toSorted((one, other) => Number(one.kind === "move") - Number(other.kind === "move"));
+  const rankOf = (mark: Mark): number => Number(mark.kind === "move" && mark !== marks.at(-1));
+  return marks.toReversed().toSorted((one, other) => rankOf(one) - rankOf(other));
 }
 
 function latestFirst(marks: readonly Mark[]): readonly Mark[] {
@@ -125,6 +124,31 @@ export function Strip({ group: { name, spans }, history, nodes }: StripProps): V
   );
 }
 
+export function Legend({ nodes }: { nodes: readonly string[] }): VNode {
+  const colours = [
+    ...nodes.slice(0, NODE_COLOURS).map((node) => [colourOf(node, nodes), node]),
+    ["several", "several nodes"],
+    ...Object.entries(SPAN_WORDS),
+  ];
+  return (
+    <small class="legend" aria-label="Legend">
+      {colours.map(([colour, meaning]) => (
+        <span key={meaning}>
+          <span class="strip">
+            <span class={colour} />
+          </span>
+          {meaning}
+        </span>
+      ))}
+      {Object.values(KINDS).map(([sign, noun]) => (
+        <span key={sign}>
+          <strong>{sign}</strong> {noun}
+        </span>
+      ))}
+    </small>
+  );
+}
+
 export function Happened({
   answer,
   period,
@@ -161,7 +185,9 @@ export function Happened({
       </ul>
       {more}
       {unanswered.length > 0 && (
-        <small>Without the record of {unanswered.map(({ node }) => node).join(", ")}.</small>
+        <p class="note warn">
+          This history lacks what {unanswered.map(({ node }) => node).join(", ")} saw, and may change when all nodes answer.
+        </p>
       )}
     </Section>
   );
@@ -181,16 +207,17 @@ export function MarkView({ name }: { name: string }): VNode {
   if (mark === undefined) return <p class="note quiet">The history of the last month has no such entry.</p>;
   const group = rest.join(" ") || mark.groups[0];
   const toMs = Math.max(mark.toMs, ...mark.changes.map((change) => change.toMs));
+  const previous = answer.value.marks.findLast((one) => one.toMs < mark.fromMs && one.groups.includes(group ?? ""));
   return (
     <>
       <p class="lead">
         <Badge state={[KINDS[mark.kind][1], toneOf(mark)]} /> {timeText(mark.fromMs)}: {mark.text}
       </p>
       {group !== undefined && (
-        <Section title={`The story of ${group}`}>
+        <Section title={`Timeline of ${group}`}>
           <Stories
             name={group}
-            period={{ from: `${mark.fromMs - STORY_MARGIN_MS}`, to: `${toMs + STORY_MARGIN_MS}` }}
+            period={{ from: `${mark.fromMs - STORY_MARGIN_MS}`, to: `${toMs + STORY_MARGIN_MS}`, after: `${Math.round(previous?.toMs ?? 0)}` }}
           />
         </Section>
       )}

@@ -1,17 +1,24 @@
-// The view "Links and quorum": how this node hears its peers, and what decides when they lose each other.
+// The view "Links and quorum": how this node reaches its peers, and what decides when they lose each other.
 import type { Fencing, Settings, StatusDocument } from "@systole/web/documents";
 import type { VNode } from "preact";
 import { ANSWER_MS, useAnswer } from "./cluster.js";
 import { Badge, durationText, Events, Missing, Section, Table, timeText, Words } from "./elements.js";
+import { isAboutLinks, Problems } from "./now.js";
 import { membersOf, nodeState } from "./states.js";
 
 const RENEW_MS = 5000;
+/** The reasons that occur in a healthy cluster. */
+const DROPPED: Readonly<Record<string, string>> = {
+  stale: "from before a restart (harmless)",
+  duplicate: "received twice (normal with several links)",
+};
 
 export function Links({ status }: { status: StatusDocument }): VNode {
   const answer = useAnswer<Settings>("settings", RENEW_MS);
   const settings = answer?.value;
   return (
     <>
+      <Problems alerts={status.alerts.filter(isAboutLinks)} status={status} />
       <Peers status={status} settings={settings} />
       <Section title="Witnesses, quorums and ping nodes">
         {settings === undefined ? (
@@ -29,17 +36,16 @@ export function Links({ status }: { status: StatusDocument }): VNode {
 
 function Peers({ status, settings }: { status: StatusDocument; settings: Settings | undefined }): VNode {
   const { node: self, health, counters } = status;
-  const refused = Object.entries(counters.framesRefused).map(([reason, count]) => `${count} ${reason}`);
+  const refused = Object.entries(counters.framesRefused).map(([reason, count]) => `${count} ${DROPPED[reason] ?? reason}`);
   return (
-    <Section title={`Peers, as ${self} hears them`}>
+    <Section title={`Peers, as ${self} sees them`}>
       {settings !== undefined && (
         <p class="quiet">
-          Each node sends a status message every {durationText(settings.keepaliveMs)}. It is late after{" "}
-          {durationText(settings.warnMs)}; after {durationText(settings.deadMs)} of silence the node counts as
-          dead.
+          Each node sends a heartbeat every {durationText(settings.keepaliveMs)}. It is late after{" "}
+          {durationText(settings.warnMs)}. A node that is unreachable for {durationText(settings.deadMs)} (deadtime) is offline.
         </p>
       )}
-      <Table heads={["Peer", "Links", "Late messages"]}>
+      <Table heads={["Peer", "Links", "Late heartbeats"]}>
         {membersOf(status)
           .filter(({ name }) => name !== self)
           .map((node) => (
@@ -55,7 +61,7 @@ function Peers({ status, settings }: { status: StatusDocument; settings: Setting
                     state={
                       state === "up" && node.state !== "dead"
                         ? [`${name} up`, "good"]
-                        : [`${name} silent`, "bad"]
+                        : [`${name} down`, "bad"]
                     }
                   />
                 ))}
@@ -63,10 +69,7 @@ function Peers({ status, settings }: { status: StatusDocument; settings: Setting
               <td>
                 {node.late === undefined
                   ? "none"
-                  : `${node.late.times}; longest silence ${durationText(node.late.longestMs)}`}
-                {node.late !== undefined && settings !== undefined && (
-                  <small>{Math.round((100 * node.late.longestMs) / settings.deadMs)} % of deadtime</small>
-                )}
+                  : `${node.late.times}; longest gap ${durationText(node.late.longestMs)}`}
               </td>
             </tr>
           ))}
@@ -76,11 +79,11 @@ function Peers({ status, settings }: { status: StatusDocument; settings: Setting
         <dd>
           {health?.carriers.map((one) => `${one.interface}: link ${one.state}`).join(", ") || "not known"}
         </dd>
-        <dt>Longest delay of its timers</dt>
+        <dt>Longest stall of its daemon</dt>
         <dd>
           {health === undefined ? "not known" : `${durationText(health.lateMs)} in the last five minutes`}
         </dd>
-        <dt>Refused frames</dt>
+        <dt>Dropped packets</dt>
         <dd>{refused.join(", ") || "none"}</dd>
       </dl>
     </Section>
@@ -104,8 +107,8 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
   return (
     <>
       <p class="quiet">
-        These third votes decide which nodes may serve when the nodes do not hear each other.{" "}
-        {members.filter(({ state }) => state === "active").length} of {members.length} nodes are active.
+        In a network partition, a node asks these whether it may serve. A ping node only tests the node's own network, and has no vote.{" "}
+        {members.filter(({ state }) => state === "active").length} of {members.length} nodes are online.
       </p>
       {isolation !== undefined && (
         <p>
@@ -117,10 +120,10 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
       )}
       {votes.length === 0 ? (
         <p>
-          None is configured. <a href="#/what-if">What if</a> shows the effect of a cut between the nodes.
+          None is configured. <a href="#/what-if">What if</a> shows the effect of a network partition.
         </p>
       ) : (
-        <Table heads={["Name", "Kind", "State"]}>
+        <Table heads={["Name", "Kind", `From ${node}`]}>
           {votes.map(({ name, kind, answers, detail }) => (
             <tr key={name}>
               <th scope="row">{name}</th>
@@ -131,8 +134,8 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
                     answers === undefined
                       ? ["not asked yet", "quiet"]
                       : answers
-                        ? ["answers", "good"]
-                        : ["silent", "bad"]
+                        ? ["reachable", "good"]
+                        : ["unreachable", "bad"]
                   }
                 />{" "}
                 {detail}
@@ -150,7 +153,7 @@ function Devices(): VNode {
   if (answer?.value?.devices === undefined) return <Missing answer={answer} meanwhile="Asking the devices" />;
   const { devices, records } = answer.value;
   if (devices.length === 0)
-    return <p>None is configured, so a silent node is not switched off before its groups are taken over.</p>;
+    return <p>None is configured, so an unreachable node is not switched off before its groups are taken over.</p>;
   const events = records.toReversed().map(({ atWallMs, node, by, ok, how }) => ({
     time: new Date(atWallMs).toISOString(),
     level: ok ? "info" : "error",

@@ -9,7 +9,7 @@ import { GroupView } from "./group.js";
 import { MarkView } from "./history.js";
 import { Links } from "./links.js";
 import { Now } from "./now.js";
-import { groupsOf, membersOf, type State } from "./states.js";
+import type { State, Tone } from "./states.js";
 import { Story } from "./story.js";
 import { WhatIf } from "./what-if.js";
 
@@ -20,6 +20,13 @@ const VIEWS = new Map([
   ["what-if", "What if"],
 ]);
 const SIGNS = { good: "✔", warn: "!", bad: "✖", quiet: "?" } as const;
+const TONES: Readonly<Record<StatusDocument["summary"]["state"], Tone>> = {
+  served: "good",
+  degraded: "warn",
+  "not-monitored": "warn",
+  unknown: "warn",
+  outage: "bad",
+};
 
 interface Route {
   readonly view: string;
@@ -54,34 +61,23 @@ function useRoute(): Route {
   return route;
 }
 
-function summaryOf({ status, problem }: Cluster): State {
+function headlineOf({ status, problem, isLoggedOut }: Cluster): State {
+  if (isLoggedOut) return ["You are not logged in", "quiet"];
   if (problem !== undefined) return ["The state is not known", "quiet"];
   if (status === undefined) return ["Asking the daemon …", "quiet"];
-  const { node, alerts = [], isolation } = status;
-  const groups = groupsOf(status);
-  const unserved = groups.filter(({ isServed, isDisabled }) => !isServed && !isDisabled);
-  // Peers that this node does not hear may serve the groups.
-  if (isolation?.serves === false) return [`${node} must not serve; look at another node`, "bad"];
-  if (unserved.length > 0) {
-    const subject =
-      unserved.length === 1 ? `${unserved[0]?.name} is` : `${unserved.length} of ${groups.length} groups are`;
-    return [`${subject} not served`, alerts.some(({ level }) => level === "outage") ? "bad" : "warn"];
-  }
-  const late = membersOf(status).filter(({ silentMs }) => silentMs !== undefined);
-  if (late.length > 0)
-    return [`${late.map(({ name }) => name).join(", ")} ${late.length === 1 ? "is" : "are"} late`, "warn"];
-  return alerts.length === 0
-    ? ["Every group is served", "good"]
-    : [`Every group is served, with ${counted(alerts.length, "problem")}`, "warn"];
+  const { summary, alerts } = status;
+  const problems = summary.state === "degraded" ? ` The cluster has ${counted(alerts.length, "problem")}.` : "";
+  return [summary.text + problems, TONES[summary.state]];
 }
 
-function Page(): VNode {
+function App(): VNode {
   const cluster = useCluster();
-  const { status, ageMs, problem } = cluster;
+  const { status, ageMs, problem, isLoggedOut } = cluster;
   const settings = useLastSettings();
   const route = useRoute();
   const [action, setAction] = useState<Action>();
-  const [summary, tone] = summaryOf(cluster);
+  useEffect(() => setAction(undefined), [route.view, route.name]);
+  const [summary, tone] = headlineOf(cluster);
   const title = `${SIGNS[tone]} ${settings === undefined ? "" : `${settings.cluster} – `}Systole`;
   useEffect(() => void (document.title = title), [title]);
   return (
@@ -105,7 +101,10 @@ function Page(): VNode {
             </>
           )}
         </div>
-        {problem !== undefined && (
+        {isLoggedOut && (
+          <p class="note warn">Your user name or password is no longer accepted. Reload the page to log in again.</p>
+        )}
+        {problem !== undefined && !isLoggedOut && (
           <p class="note warn">
             {status !== undefined && (
               <strong>No answer for {durationText(ageMs)}; the state below is old. </strong>
@@ -113,7 +112,7 @@ function Page(): VNode {
             Reason: <Words text={problem} />.
           </p>
         )}
-        {(problem !== undefined || status?.isolation?.serves === false) && <OtherPages settings={settings} />}
+        {!isLoggedOut && (problem !== undefined || status?.isolation?.serves === false) && <OtherNodes settings={settings} />}
         <div class={problem === undefined ? "" : "stale"}>
           {status !== undefined && <View {...route} status={status} />}
         </div>
@@ -137,24 +136,27 @@ function useLastSettings(): Settings | undefined {
   return last.current;
 }
 
-/** The other nodes are expected to serve their pages on the same port. One that was opened by an address leads to addresses. */
-function OtherPages({ settings }: { settings: Settings | undefined }): VNode {
+/** The other nodes are expected to serve the web UI on the same port. One that was opened by an IP address links only to IP addresses. */
+function OtherNodes({ settings }: { settings: Settings | undefined }): VNode {
   const { protocol, hostname, port, pathname, hash } = location;
   const isAddress = /^(\[|[\d.]+$)/.test(hostname);
-  const domain = isAddress ? "" : hostname.replace(/^[^.]*/, "");
+  const domain = hostname.replace(/^[^.]*/, "");
+  const links = (settings?.peers ?? []).flatMap(({ name, address }) => {
+    const named = name.includes(".") ? name : name + domain;
+    const host = !isAddress ? named : address?.includes(":") === true ? `[${address}]` : address;
+    return host === undefined ? [] : { name, href: `${protocol}//${host}${port && `:${port}`}${pathname}${hash}` };
+  });
   return (
     <nav aria-label="Other nodes" class="others">
-      Other nodes may still serve; open the page of one of them:
-      {settings?.peers.map(({ name, address }) => {
-        const named = name.includes(".") ? name : name + domain;
-        const host =
-          !isAddress || address === undefined ? named : address.includes(":") ? `[${address}]` : address;
-        return (
-          <a key={name} href={`${protocol}//${host}${port && `:${port}`}${pathname}${hash}`}>
-            {name}
-          </a>
-        );
-      })}
+      <span>
+        Other nodes may still serve.{" "}
+        {links.length > 0 ? "Open the web UI of one of them:" : <Words text="Run `systole status` on one of them." />}
+      </span>
+      {links.map(({ name, href }) => (
+        <a key={name} href={href}>
+          {name}
+        </a>
+      ))}
     </nav>
   );
 }
@@ -200,4 +202,4 @@ function View({ view, name, status }: Route & { status: StatusDocument }): VNode
   }
 }
 
-render(<Page />, document.body);
+render(<App />, document.body);

@@ -5,22 +5,21 @@ import { ActionButton } from "./actions.js";
 import { Badge, counted, durationText, linkTo, Section, useFirst, Words } from "./elements.js";
 import { Groups } from "./groups.js";
 import { colourOf, Happened, PERIODS, useHistory } from "./history.js";
-import { alertsAbout, groupsOf, membersOf, nodeState, type Group, type Node } from "./states.js";
+import { alertsAbout, groupsOf, isBanned, isCutOff, membersOf, nodeState, type Group, type Node } from "./states.js";
 import { Upkeep } from "./upkeep.js";
 
-type Alert = NonNullable<StatusDocument["alerts"]>[number];
+type Alert = StatusDocument["alerts"][number];
 
 /** `name`: the period of the history. */
 export function Now({ status, name }: { status: StatusDocument; name: string }): VNode {
   const period = PERIODS.has(name) ? name : "1d";
   const history = useHistory(period);
   const [groups, members] = [groupsOf(status), membersOf(status)];
-  const online = members.filter((node) => nodeState(node, status)[1] === "good").length;
+  const online = members.filter((node) => node.state === "active").length;
   return (
     <div class="wall">
       <div>
-        <Problems alerts={status.alerts ?? []} status={status} />
-        <Happened answer={history} period={period} />
+        <Problems alerts={status.alerts} status={status} />
       </div>
       <div>
         <Groups groups={groups} status={status} history={history?.value} period={period} />
@@ -33,6 +32,7 @@ export function Now({ status, name }: { status: StatusDocument; name: string }):
         </Section>
       </div>
       <div>
+        <Happened answer={history} period={period} />
         <Upkeep status={status} history={history?.value} />
       </div>
     </div>
@@ -60,6 +60,10 @@ export function Problems({
   );
 }
 
+export function isAboutLinks({ name }: Alert): boolean {
+  return /^(link|carrier|quorum|ping|fence|cut)-/.test(name);
+}
+
 function Problem({ alert, status }: { alert: Alert; status: StatusDocument }): VNode {
   const {
     level,
@@ -71,29 +75,24 @@ function Problem({ alert, status }: { alert: Alert; status: StatusDocument }): V
   } = alert;
   const group = groupsOf(status).find((one) => alertsAbout(one, { alerts: [alert] }).length > 0);
   const node = membersOf(status).find((one) => one.name === subject);
-  const [headline = "", ...details] = text.split(": ");
-  const story = (node ?? group)?.name;
+  const named = (node ?? group)?.name;
   return (
     <li>
       <Badge state={[level, level === "outage" ? "bad" : "warn"]} />
       <div>
         <strong>
-          <Words text={headline} />
+          <Words text={text} />
         </strong>
+        {alert.node !== undefined && <span class="quiet"> · reported by {alert.node}</span>}
         {forMs >= 1000 && <span class="quiet"> · for {durationText(forMs)}</span>}
-        {details.length > 0 && (
-          <p>
-            <Words text={details.join(": ")} />
-          </p>
-        )}
         {advice !== undefined && (
           <p>
-            What to do: <Words text={advice} />
+            <Words text={advice} />
           </p>
         )}
         <div class="row">
-          {story !== undefined && <a href={linkTo("story", story)}>What happened to {story}</a>}
-          {/^(link|carrier|quorum|ping|fence|cut)-/.test(name) && <a href="#/links">Links and quorum</a>}
+          {named !== undefined && <a href={linkTo("story", named)}>What happened to {named}</a>}
+          {isAboutLinks(alert) && <a href="#/links">Links and quorum</a>}
           {group?.copies.some(({ state, failures = [] }) => state === "failed" || failures.length > 0) ===
             true && <ActionButton label="Clear failures" action={{ command: "cleanup", name: group.name }} />}
           {name === "maintenance" && (
@@ -125,10 +124,10 @@ function NodeCard({
   const hasMode = record?.modes[name] !== undefined;
   const lacksOwn =
     status.coordinator === undefined &&
-    status.groups.some(({ home, owner }) => home === name && owner !== name);
+    status.groups.some(({ key, home, owner, disabledBy }) => home === name && owner !== name && disabledBy === undefined && !isBanned(key, name, status));
   const isAtHand = record === undefined ? isOwn : state === "active";
-  const canReturn = hasMode || (isAtHand && lacksOwn);
-  const canLeave = isAtHand && !hasMode && (record !== undefined || count > 0);
+  const canReturn = hasMode || (isAtHand && lacksOwn && !isCutOff(status));
+  const canLeave = isAtHand && !isCutOff(status) && !hasMode && (record !== undefined || count > 0);
   return (
     <li aria-label={name}>
       <div class="row">
@@ -142,14 +141,14 @@ function NodeCard({
           <strong>{name}</strong>
         </a>
         <Badge state={nodeState(node, status)} />
-        <span class="quiet">{state === "active" ? counted(count, "group") : "cannot take over"}</span>
+        <span class="quiet">{state === "active" ? counted(count, "group") : isCutOff(status) ? "may be serving" : "cannot take over"}</span>
       </div>
       <div class="row">
         {canLeave && (
-          <ActionButton label="Standby" action={{ command: "node-mode", mode: "standby", node: name }} />
+          <ActionButton label={record === undefined ? "Hand groups over" : "Put in standby"} action={{ command: "node-mode", mode: "standby", node: name }} />
         )}
         {canReturn && (
-          <ActionButton label="Run groups" action={{ command: "node-mode", mode: "online", node: name }} />
+          <ActionButton label={hasMode ? "Bring online" : "Fail back"} action={{ command: "node-mode", mode: "online", node: name }} />
         )}
       </div>
     </li>

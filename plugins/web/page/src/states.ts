@@ -12,7 +12,12 @@ export interface Group {
   readonly name: string;
   /** One for an ordinary group. */
   readonly copies: readonly Copy[];
+  /** It runs, and is not in an outage. */
   readonly isServed: boolean;
+  /** It is in an outage. */
+  readonly isDown: boolean;
+  /** False in maintenance: nothing is known of its service. */
+  readonly isMonitored: boolean;
   /** An operator has disabled it, or a group that it needs. */
   readonly isDisabled: boolean;
   /** Undefined: no resource of it replicates. */
@@ -24,7 +29,7 @@ export interface Group {
   readonly why: string;
 }
 
-export function groupsOf({ groups, replication: all, forecast }: StatusDocument): readonly Group[] {
+export function groupsOf({ groups, replication: all, forecast, summary }: StatusDocument): readonly Group[] {
   const byName = new Map<string, Copy[]>();
   for (const copy of groups) {
     const name = copy.copyOf ?? copy.key;
@@ -45,7 +50,9 @@ export function groupsOf({ groups, replication: all, forecast }: StatusDocument)
     return {
       name,
       copies,
-      isServed: serving !== undefined,
+      isServed: serving !== undefined && !summary.down.includes(name),
+      isDown: summary.down.includes(name),
+      isMonitored: !summary.unmonitored.includes(name),
       isDisabled,
       replication,
       risks: forecast?.find(({ group }) => group === name)?.risks,
@@ -71,42 +78,56 @@ export const RUN_STATES: Readonly<Record<Copy["state"], State>> = {
   stopped: ["stopped", "quiet"],
 };
 
-export function unservedState({ isDisabled }: Group): State {
-  return isDisabled ? ["disabled", "quiet"] : ["not served", "bad"];
+/** Undefined: the group is known to be served. */
+export function troubleOf({ isDisabled, isDown, isMonitored, isServed, servers }: Group): State | undefined {
+  if (isDisabled && !isServed) return ["disabled", "quiet"];
+  if (isDown) return ["down", "bad"];
+  if (!isMonitored) return [servers.length === 0 ? "not monitored" : `on ${servers.join(", ")}, not monitored`, "warn"];
+  return isServed ? undefined : ["not seen running", "warn"];
+}
+
+export function isBanned(group: string, node: string, { record }: StatusDocument): boolean {
+  return (record?.wishes ?? []).some(
+    (one) => one.kind === "ban" && one.role === undefined && one.group === group && one.node === node,
+  );
+}
+
+/** The answering node cannot tell what its unreachable peers do. */
+export function isCutOff({ health, isolation }: StatusDocument): boolean {
+  return health?.cutOff === true || isolation?.serves === false;
 }
 
 /** The state of a group on one node. Undefined: the node has nothing to do with it. */
 export function stateOn(
-  { name, copies }: Group,
+  { name, copies, isMonitored }: Group,
   node: string,
-  { record }: StatusDocument,
+  status: StatusDocument,
 ): State | undefined {
   const here = copies.find(({ owner, state }) => owner === node && state !== "stopped");
+  if (here !== undefined && !isMonitored) return ["not monitored", "warn"];
   if (here?.role === "promoted") return ["promoted", "good"];
   if (here?.state === "started" && here.promotable === undefined) return ["serves", "good"];
   if (here !== undefined) return RUN_STATES[here.state];
   if (copies.some(({ failures }) => failures?.some((one) => one.node === node)))
     return ["has failed", "warn"];
-  const isBanned = record?.wishes.some(
-    (one) => one.kind === "ban" && one.role === undefined && one.group === name && one.node === node,
-  );
-  return isBanned === true ? ["banned", "quiet"] : undefined;
+  return isBanned(name, node, status) ? ["banned", "quiet"] : undefined;
 }
 
-export function nodeState({ name, state, reason, silentMs }: Node, { record }: StatusDocument): State {
+export function nodeState({ name, state, reason, silentMs }: Node, status: StatusDocument): State {
+  if (name === status.node && isCutOff(status)) return [status.health?.cutOff === true ? "no link" : "no quorum", "bad"];
   if (state === "dead" && reason === "stopped") return ["stopped", "warn"];
-  if (state === "dead") return ["not heard", "bad"];
-  if (state === "init") return ["not heard yet", "warn"];
+  if (state === "dead") return [isCutOff(status) ? "unreachable" : "offline", "bad"];
+  if (state === "init") return ["unreachable", "warn"];
   if (state === "up") return ["starting", "warn"];
-  if (silentMs !== undefined) return [`late: silent for ${Math.round(silentMs / 1000)} s`, "warn"];
-  const mode = record?.modes[name];
+  if (silentMs !== undefined) return [`unreachable for ${Math.round(silentMs / 1000)} s`, "warn"];
+  const mode = status.record?.modes[name];
   return mode === undefined ? ["online", "good"] : [mode, "warn"];
 }
 
 /** The alerts that name a group, one of its copies or one of its resources. */
 export function alertsAbout(
   { name, copies }: Group,
-  { alerts = [] }: Pick<StatusDocument, "alerts">,
+  { alerts }: Pick<StatusDocument, "alerts">,
 ): typeof alerts {
   const names = new Set([
     name,

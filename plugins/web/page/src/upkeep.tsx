@@ -1,4 +1,4 @@
-// The section "Upkeep": the latest update and drill, copied files, and the findings of `systole doctor`.
+// The section "Updates and checks": the latest update and drill, copied files, and the findings of `systole doctor`.
 import type { HistoryDocument, StatusDocument, Upkeep as Known } from "@systole/web/documents";
 import type { VNode } from "preact";
 import { useAnswer } from "./cluster.js";
@@ -26,16 +26,16 @@ export function Upkeep({
     );
   };
   return (
-    <Section title="Upkeep">
+    <Section title="Updates and checks">
       <dl>
         <dt>Last update</dt>
         <dd>{latest("update")}</dd>
-        <dt>Last drill</dt>
+        <dt>Last failover drill</dt>
         <dd>
           {latest("drill")}
           {known?.nextDrillAtMs !== undefined && `; the next at ${timeText(known.nextDrillAtMs)}`}
         </dd>
-        <dt>Sync</dt>
+        <dt>File sync</dt>
         <dd>{known === undefined ? "…" : <Files known={known} status={status} />}</dd>
         <dt>Doctor</dt>
         <dd>
@@ -53,7 +53,7 @@ function Files({
   known: Known;
   status: StatusDocument;
 }): VNode {
-  const failing = (status.alerts ?? []).flatMap(({ name, about }) =>
+  const failing = status.alerts.flatMap(({ name, about }) =>
     name === "files-not-copied" ? about : [],
   );
   if (failing.length > 0) return <span class="warn">not copied: {[...new Set(failing)].join(", ")}</span>;
@@ -80,7 +80,7 @@ function Doctor({ doctor }: { doctor: Known["doctor"] }): VNode {
   return (
     <>
       <span class={byText.size > 0 ? "warn" : ""}>
-        {timeText(doctor.atMs)}: {byText.size === 0 ? "nothing further" : counted(byText.size, "finding")}
+        {timeText(doctor.atMs)}: {byText.size === 0 ? "no further findings" : counted(byText.size, "finding")}
       </span>
       {shown.map(([text, { advice, nodes }]) => (
         <p key={text}>

@@ -14,6 +14,7 @@ import {
   Table,
   Timeline,
   useFirst,
+  Words,
 } from "./elements.js";
 import { groupsOf, membersOf } from "./states.js";
 
@@ -58,7 +59,7 @@ export function WhatIf({ status }: { status: StatusDocument }): VNode {
     node,
     other: ends.find((end) => end !== node) ?? "",
   });
-  const [faults, setFaults] = useState<readonly Fault[]>([faultOf(status.groups[0]?.home)]);
+  const [faults, setFaults] = useState<readonly Fault[]>([faultOf(groupsOf(status)[0]?.servers[0])]);
   const [run, setRun] = useState<{ faults: readonly Fault[]; answer?: Answer<Simulation> }>();
   const steps = stepsOf(faults);
   const isRunning = run !== undefined && run.answer === undefined;
@@ -71,7 +72,7 @@ export function WhatIf({ status }: { status: StatusDocument }): VNode {
   return (
     <>
       <p class="lead">
-        Simulates faults with the configuration of {status.node}. The real cluster is not touched.
+        Simulates faults in the cluster as {status.node} sees it now. The real cluster is not touched.
       </p>
       <Section title="Faults">
         {faults.map((fault, index) => (
@@ -104,7 +105,7 @@ export function WhatIf({ status }: { status: StatusDocument }): VNode {
         <Missing answer={run.answer} meanwhile="Simulating" />
       )}
       {run?.faults === faults && run.answer?.value !== undefined && (
-        <Result simulation={run.answer.value} status={status} />
+        <Result simulation={run.answer.value} />
       )}
     </>
   );
@@ -145,27 +146,28 @@ function FaultRow({ fault, index, nodes, ends, changed }: FaultRowProps): VNode 
   );
 }
 
-function Result({ simulation, status }: { simulation: Simulation; status: StatusDocument }): VNode {
-  const { atFirst, acts, assumptions, complaint } = simulation;
+function Result({ simulation }: { simulation: Simulation }): VNode {
+  const { atFirst, acts, assumptions, caveats, complaint } = simulation;
   if (complaint !== undefined) return <p class="note bad">{complaint}</p>;
-  const groups = groupsOf(status);
-  const isElsewhere = atFirst.some(({ group, servedBy }) =>
-    groups.find(({ name }) => name === group)?.servers.some((node) => !servedBy.includes(node)),
-  );
   return (
     <>
-      {(isElsewhere || (status.alerts ?? []).length > 0 || (status.record?.wishes ?? []).length > 0) && (
-        <p class="note warn">
-          The simulation begins with healthy nodes, and without moves, bans or maintenance. Your cluster is in
-          another state now.
+      {caveats.map((text) => (
+        <p key={text} class="note warn">
+          <Words text={text} />
         </p>
-      )}
+      ))}
       {acts.map((act, index) => (
         <Act key={act.title} act={act} before={acts[index - 1]?.groups ?? atFirst} />
       ))}
       <p class="quiet">Assumed: {assumptions.join("; ")}.</p>
     </>
   );
+}
+
+function outageText(servedBy: readonly string[], unservedMs: number, twiceMs: number): string {
+  if (servedBy.length === 0) return "does not end";
+  if (unservedMs > 0) return durationText(unservedMs);
+  return twiceMs > 0 ? "" : "none";
 }
 
 function Act({ act, before }: { act: Simulation["acts"][number]; before: Simulation["atFirst"] }): VNode {
@@ -191,12 +193,12 @@ function Act({ act, before }: { act: Simulation["acts"][number]; before: Simulat
       <Table heads={["Group", "Before", "After", "Outage"]}>
         {shown.map(({ group, servedBy, unservedMs, twiceMs }) => (
           <tr key={group}>
-            <th scope="row">{group}</th>
+            <th scope="row" class="name">{group}</th>
             <td>{before.find((one) => one.group === group)?.servedBy.join(", ") || "no node"}</td>
             <td>{servedBy.join(", ") || <Badge state={["no node", "bad"]} />}</td>
             <td>
-              {servedBy.length === 0 ? "does not end" : unservedMs === 0 ? "none" : durationText(unservedMs)}{" "}
-              {twiceMs > 0 && <Badge state={[`two owners for ${durationText(twiceMs)}`, "bad"]} />}
+              {outageText(servedBy, unservedMs, twiceMs)}{" "}
+              {twiceMs > 0 && <Badge state={[`split brain for ${durationText(twiceMs)}`, "bad"]} />}
             </td>
           </tr>
         ))}
