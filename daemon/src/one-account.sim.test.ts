@@ -22,13 +22,13 @@ function account(faults: (cluster: SimulatedCluster) => unknown, scene = THREE) 
   const tracks = new Map(living.map(([name, one]) => [name, one.tracks]));
   const spans = spansIn(tracks, { fromMs: fromMs - 1000, toMs: journals.wallMs })("web", false);
   const entries = living.map(([name]) => journals.of(name));
-  const { stories = [] } = explain(entries, { name: "web" }) ?? {};
+  const { timelines = [] } = explain(entries, { name: "web" }) ?? {};
   const counted = (node: string, sinceMs = fromMs) => {
     const counters = new MoveCounters();
     for (const entry of journals.of(node)) if (Date.parse(entry.time) >= sinceMs) counters.take(entry);
     return counters.families(["web"])[0]?.samples[0]?.value;
   };
-  const explainedMs = stories.flatMap(({ unserved }) => unserved.map(({ ms }) => ms));
+  const explainedMs = timelines.flatMap(({ unserved }) => unserved.map(({ ms }) => ms));
   return { historyMs: lengthOf(spans, "unserved"), explainedMs: [...new Set(explainedMs)], counted };
 }
 

@@ -60,7 +60,12 @@ export function spansIn(
   };
 }
 
-function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolean, isComplete: boolean): readonly Span[] {
+function spansOf(
+  accounts: readonly Account[],
+  period: Period,
+  hasCopies: boolean,
+  isComplete: boolean,
+): readonly Span[] {
   const changes = accounts.flatMap(({ watch, track }) => [...watch, ...track].map(({ atMs }) => atMs));
   const inPeriod = changes.filter((atMs) => atMs > period.fromMs && atMs < period.toMs);
   const moments = [...new Set([period.fromMs, ...inPeriod])].toSorted((one, other) => one - other);
@@ -84,7 +89,12 @@ function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolea
     spans.map((span, index) => {
       const next = spans[index + 1];
       // A node that comes back needs a moment to learn who serves.
-      if (span.state === "unserved" && span.toMs - span.fromMs < SEAM_MS && next !== undefined && spans[index - 1]?.state === "unknown")
+      if (
+        span.state === "unserved" &&
+        span.toMs - span.fromMs < SEAM_MS &&
+        next !== undefined &&
+        spans[index - 1]?.state === "unknown"
+      )
         return { fromMs: span.fromMs, toMs: span.toMs, state: "unknown", nodes: [] };
       return next !== undefined && isSeam(span, next)
         ? { ...span, state: next.state, nodes: next.nodes }
@@ -93,7 +103,11 @@ function spansOf(accounts: readonly Account[], period: Period, hasCopies: boolea
   );
 }
 
-function standingAt(accounts: readonly Account[], atMs: number, isComplete: boolean): Omit<Span, keyof Period> {
+function standingAt(
+  accounts: readonly Account[],
+  atMs: number,
+  isComplete: boolean,
+): Omit<Span, keyof Period> {
   const views = accounts.flatMap(({ node, watch, track }) => {
     const [seen, serving] = [entryAt(watch, atMs), entryAt(track, atMs)];
     return seen === undefined || serving === undefined ? [] : { node, ...seen, serving };

@@ -23,14 +23,14 @@ Examples:
 docs/troubleshooting.md is the guide.
 `;
 
-const onlyJournal = () => oneNode("read only the journal of this node of the cluster");
+const onlyJournal = () => oneNode("read only the event log of this node of the cluster");
 const since = (clock: Clock) => moment(clock, "--since <time>", "begin at a time, or so long ago, e.g. 1h");
 
 export const commands: Commands = (program, terminal, machine) => {
   program
     .command("explain")
     .description(
-      "show why a group is where it is, or what happened to a node, from the journals of all nodes",
+      "show why a group is where it is, or what happened to a node, from the event logs of all nodes",
     )
     .argument("<group-or-resource-or-node>", "a group, one of its resources, or a node")
     .addOption(
@@ -41,7 +41,7 @@ export const commands: Commands = (program, terminal, machine) => {
       ),
     )
     .addOption(since(machine.clock))
-    .option("--journal <dir...>", "also read these copies of other nodes' journal directories")
+    .option("--journal <dir...>", "also read these copies of other nodes' event log directories")
     .option("--json", "print JSON")
     .addOption(onlyJournal())
     .addOption(stateDir())

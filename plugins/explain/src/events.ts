@@ -94,7 +94,7 @@ class EventReader {
         this.take(entry, isShown);
       }
       if (!isKept && this.options.follow !== true)
-        this.warn("there is no journal yet; a daemon creates it when it starts");
+        this.warn("there is no event log yet; a daemon creates it when it starts");
       return isKept;
     } catch (error) {
       if (!(error instanceof SystoleError)) throw error;

@@ -32,7 +32,7 @@ import {
 import { entrySentence } from "@systole/sdk/daemon";
 import { WITHIN_MS } from "./causes.js";
 import { explain as explanationOf, knownNames, type Explanation, type Question } from "./explanation.js";
-import type { Step, Story } from "./stories.js";
+import type { Step, Timeline } from "./timelines.js";
 
 export { entryText } from "./events.js";
 export { explain as explanationIn } from "./explanation.js";
@@ -69,7 +69,7 @@ export async function explain(
   if (empty.length > 0) {
     const advice =
       "a daemon creates it when it starts; if its state is in another directory, give that with --state-dir";
-    terminal.err.write(`systole explain: there is no journal in ${empty.join(", ")}: ${advice}\n`);
+    terminal.err.write(`systole explain: there is no event log in ${empty.join(", ")}: ${advice}\n`);
     return EXIT_CODES.error;
   }
   const explanation = explanationOf(journals, question);
@@ -102,12 +102,12 @@ async function enoughFor<Found extends ClusterJournals | undefined>(
 ): Promise<Found> {
   const ends = await fetch({ characters: END_CHARACTERS });
   if (ends === undefined || ends.wholeSinceMs === 0) return ends;
-  const { stories = [], stands } = explanationOf(ends.journals, question) ?? {};
-  const hasMove = stories.some(({ steps }) =>
+  const { timelines = [], stands } = explanationOf(ends.journals, question) ?? {};
+  const hasMove = timelines.some(({ steps }) =>
     steps.some(({ entry }) => entry.name.startsWith("resource.") && entry.fields["copyOf"] === undefined),
   );
   const neededMs =
-    Math.min(question.sinceMs ?? clock.wallMs(), ...stories.map(({ beganMs }) => beganMs)) - WITHIN_MS;
+    Math.min(question.sinceMs ?? clock.wallMs(), ...timelines.map(({ beganMs }) => beganMs)) - WITHIN_MS;
   return stands !== undefined && hasMove && neededMs > ends.wholeSinceMs ? ends : fetch({});
 }
 
@@ -120,9 +120,9 @@ function endText(ended: EndedDaemon | undefined, output: Output): string {
   return `${lines.map((line) => `${paint(output, "red", line)}\n`).join("")}\n`;
 }
 
-/** The document for `--json`. `cause` is the index of a step of the same story. */
+/** The document for `--json`. `cause` is the index of a step of the same timeline. */
 function documentOf(
-  { stories, storiesLeftOut, runDirectories: _internal, ...rest }: Explanation,
+  { timelines, timelinesLeftOut, runDirectories: _internal, ...rest }: Explanation,
   ended: EndedDaemon | undefined,
   gaps: Gaps | undefined,
 ) {
@@ -131,8 +131,8 @@ function documentOf(
     ...rest,
     unanswered: gaps?.unanswered ?? [],
     warnings: gaps?.warnings ?? [],
-    ...(storiesLeftOut > 0 && { storiesLeftOut }),
-    stories: stories.map(({ steps, leftOut, beganMs, endedMs, unserved }) => ({
+    ...(timelinesLeftOut > 0 && { storiesLeftOut: timelinesLeftOut }),
+    stories: timelines.map(({ steps, leftOut, beganMs, endedMs, unserved }) => ({
       began: new Date(beganMs).toISOString(),
       ended: new Date(endedMs).toISOString(),
       unserved,
@@ -180,7 +180,7 @@ async function endedDaemon(
   return { node, died, lastSignAt: time, says: `the daemon of ${node} is not running: ${how}` };
 }
 
-/** Steps that are shown of one story. A longer one shows its beginning and its end. */
+/** Steps that are shown of one timeline. A longer one shows its beginning and its end. */
 const MAX_STEPS = 60;
 const CLOCK_WIDTH = "10:02:11.412  ".length;
 
@@ -191,31 +191,31 @@ export function explanationText(
   width: number,
   gaps?: Gaps,
 ): string {
-  const { subject, stands, stories, storiesLeftOut } = explanation;
+  const { subject, stands, timelines, timelinesLeftOut } = explanation;
   const name = subject.kind === "group" ? subject.key : subject.name;
   const lines = wrapped(
-    sanitize(stands ?? `the journal does not show the state of ${name}`),
+    sanitize(stands ?? `the event log does not show the state of ${name}`),
     "",
     "  ",
     width,
   );
   const head = lines.map((line) => paint(output, "bold", line));
-  if (stories.length === 0) head.push("  the journal has no events about it in that time");
-  if (storiesLeftOut > 0)
+  if (timelines.length === 0) head.push("  the event log has no events about it in that time");
+  if (timelinesLeftOut > 0)
     head.push(
-      `  ${storiesLeftOut} earlier chains of events are left out; --at shows the last one before a given time`,
+      `  ${timelinesLeftOut} earlier timelines are left out; --at shows the last one before a given time`,
     );
   return [
     ...head,
-    ...stories.flatMap((story) => storyLines(story, output, width)),
+    ...timelines.flatMap((timeline) => timelineLines(timeline, output, width)),
     ...remarks(explanation, gaps).flatMap((text) => ["", ...wrapped(sanitize(text), "", "", width)]),
   ]
     .map((line) => `${line}\n`)
     .join("");
 }
 
-function storyLines(story: Story, output: Output, width: number): readonly string[] {
-  const { steps, leftOut, beganMs, unserved, seenBy } = story;
+function timelineLines(timeline: Timeline, output: Output, width: number): readonly string[] {
+  const { steps, leftOut, beganMs, unserved, seenBy } = timeline;
   const lines = ["", paint(output, "bold", dayText(beganMs))];
   const left = steps.length - MAX_STEPS;
   const shown = steps.flatMap((step, at) => {
@@ -243,7 +243,7 @@ function linesOf({ entry, cause }: Step, beganMs: number, width: number): readon
   const { node: lost = "", silentMs } = name === "node.changed" ? fields : {};
   const lastMs = typeof silentMs === "number" ? ms - silentMs : undefined;
   const isFirst = cause === undefined && lastMs === undefined;
-  const last = `${lost} is heard for the last time`;
+  const last = `${lost} sends its last heartbeat`;
   return [
     ...(lastMs === undefined ? [] : [linesAt(lastMs, lastMs <= beganMs, last, width)]),
     linesAt(ms, isFirst, entrySentence(entry), width),
@@ -262,6 +262,6 @@ function remarks({ seenBy, notAsked }: Explanation, gaps: Gaps | undefined): rea
   const seen = `This shows only what ${seenBy.join(", ")} saw`;
   const reasons = unansweredSentences(unanswered.filter(({ node }) => notAsked.includes(node)));
   if (gaps !== undefined) return [`${[seen, ...reasons].join("; ")}.`, ...warnings];
-  const journals = notAsked.length === 1 ? "a copy of the journal" : "copies of the journals";
+  const journals = notAsked.length === 1 ? "the event log" : "the event logs";
   return [`${seen}. To see more, add ${journals} of ${notAsked.join(", ")} with --journal.`];
 }

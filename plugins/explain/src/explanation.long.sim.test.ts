@@ -179,12 +179,12 @@ it("a primary that its agent gives up has failed, in every node's history and in
       cause: "failed",
       fault: expect.stringContaining("alpha could not stay"),
     });
-  const { stories = [] } =
+  const { timelines = [] } =
     explain(
       cluster.names.map((node) => journals.of(node)),
       { name: "metrics" },
     ) ?? {};
-  expect(stories.at(-1)?.steps[0]?.entry).toMatchObject({
+  expect(timelines.at(-1)?.steps[0]?.entry).toMatchObject({
     name: "group.claimed",
     fields: { cause: "failed" },
   });
@@ -230,7 +230,7 @@ describe("names", () => {
     ];
     for (const name of ["nginx", "web", "10.0.0.1"])
       expect(explain([journal], { name })?.subject).toEqual({ kind: "group", key: "web" });
-    const steps = explain([journal], { name: "web" })?.stories.flatMap((story) => story.steps) ?? [];
+    const steps = explain([journal], { name: "web" })?.timelines.flatMap((timeline) => timeline.steps) ?? [];
     expect(steps.map((step) => step.entry.seq)).toContain(13);
     const earlier = explain([journal], { name: "nginx", atMs: Date.UTC(2026, 0, 5, 10, 0, 5) });
     expect(earlier?.subject).toEqual({ kind: "group", key: "nginx" });
@@ -292,11 +292,11 @@ describe("a long journal", () => {
     const journal = journalOf(30_000);
     const explanation = explain([journal], { name: "bravo", sinceMs: 0 });
     expect(journal.readings).toBe(2);
-    const steps = explanation?.stories.reduce((sum, story) => sum + story.steps.length, 0) ?? 0;
+    const steps = explanation?.timelines.reduce((sum, timeline) => sum + timeline.steps.length, 0) ?? 0;
     expect(steps).toBeGreaterThan(0);
     expect(steps).toBeLessThanOrEqual(20_000);
-    const leftOut = explanation?.stories.reduce((sum, story) => sum + story.leftOut, 0) ?? 0;
-    expect(leftOut + (explanation?.storiesLeftOut ?? 0)).toBeGreaterThan(0);
+    const leftOut = explanation?.timelines.reduce((sum, timeline) => sum + timeline.leftOut, 0) ?? 0;
+    expect(leftOut + (explanation?.timelinesLeftOut ?? 0)).toBeGreaterThan(0);
   });
 
   it("takes time in proportion to its length", () => {

@@ -13,7 +13,7 @@ import {
   wallMsOf,
 } from "@systole/daemon/internal/host";
 import { entrySentence } from "@systole/sdk/daemon";
-import { Stories, type Story, type Subject } from "./stories.js";
+import { Timelines, type Timeline, type Subject } from "./timelines.js";
 
 /** The entries of one node in their order. They can be read more than once. */
 export interface ReadJournal extends Iterable<JournalEntry> {
@@ -26,7 +26,7 @@ export interface Question {
   readonly name: string;
   /** The time that the question is about. Absent: now. */
   readonly atMs?: number | undefined;
-  /** Return every story that ended since then. Absent: only the last one. */
+  /** Return every timeline that ended since then. Absent: only the last one. */
   readonly sinceMs?: number | undefined;
 }
 
@@ -34,9 +34,9 @@ export interface Explanation {
   readonly subject: Subject;
   /** The state as a sentence. Undefined: the journals do not show it. */
   readonly stands: string | undefined;
-  readonly stories: readonly Story[];
-  /** The number of earlier stories that are left out. */
-  readonly storiesLeftOut: number;
+  readonly timelines: readonly Timeline[];
+  /** The number of earlier timelines that are left out. */
+  readonly timelinesLeftOut: number;
   /** Nodes whose journals were read. `notAsked`: the other nodes. */
   readonly seenBy: readonly string[];
   readonly notAsked: readonly string[];
@@ -51,7 +51,7 @@ export function explain(journals: readonly ReadJournal[], question: Question): E
   const names = namesOf(inTime(journals.map(namingOf)), isAsked);
   const subject = subjectOf(name, names);
   if (subject === undefined) return undefined;
-  const stories = new Stories(subject, sinceMs);
+  const timelines = new Timelines(subject, sinceMs);
   const standing = new Standing(subject);
   const groups = new GroupNames();
   if (names.first !== undefined) groups.learn(names.first);
@@ -62,14 +62,14 @@ export function explain(journals: readonly ReadJournal[], question: Question): E
     groups.learn(entry);
     const named = groups.named(entry, names.copied);
     standing.add(named);
-    stories.add(named);
+    timelines.add(named);
   }
-  const { stories: found, leftOut } = stories.found();
+  const { timelines: found, leftOut } = timelines.found();
   return {
     subject,
     stands: standing.sentence(),
-    stories: found,
-    storiesLeftOut: leftOut,
+    timelines: found,
+    timelinesLeftOut: leftOut,
     seenBy: [...seenBy],
     notAsked: [...names.configuredNodes].filter((node) => !seenBy.has(node)),
     runDirectories: names.runDirectories,

@@ -175,7 +175,10 @@ describe("the history", () => {
     see(["bravo"], 135, { groups: { web: undefined }, dead });
     see(["bravo"], 135.1, { groups: { web: "alpha" } });
     const spans = [{ state: "served" }, { state: "unknown" }, { state: "served" }];
-    expect(read(1000, { silent: dead })).toMatchObject({ groups: [{ spans, servedPercent: 100 }], marks: [] });
+    expect(read(1000, { silent: dead })).toMatchObject({
+      groups: [{ spans, servedPercent: 100 }],
+      marks: [],
+    });
   });
 
   it("calls the move after a lost ping node a failover, and names the cause", () => {
@@ -209,9 +212,7 @@ describe("the history", () => {
     failOver(one, 100);
     one.see(NODES, 166, { groups: { web: "alpha" } });
     expect(one.told(1000)).toEqual([
-      expect.stringMatching(
-        /^outage: network partition: web stayed on alpha; .*split brain for 60 s/,
-      ),
+      expect.stringMatching(/^outage: network partition: web stayed on alpha; .*split brain for 60 s/),
     ]);
   });
 

@@ -34,7 +34,9 @@ export function noteAction(actions: Action[], entry: JournalEntry): boolean {
   if (command === undefined || user === undefined) return false;
   if (name === "operator.requested") actions.push({ command, user, fromMs: wallMsOf(entry) });
   else {
-    const open = actions.findLast((one) => one.command === command && one.user === user && one.toMs === undefined);
+    const open = actions.findLast(
+      (one) => one.command === command && one.user === user && one.toMs === undefined,
+    );
     if (open !== undefined) open.toMs = wallMsOf(entry);
   }
   actions.splice(0, actions.length - HISTORY_LIMITS.actions);

@@ -22,7 +22,12 @@ export interface Mark extends Period {
 }
 
 /** In the order of time. `jobs`: each once. */
-export function marksOf(changes: readonly Change[], jobs: readonly Job[], actions: readonly Action[], period: Period): readonly Mark[] {
+export function marksOf(
+  changes: readonly Change[],
+  jobs: readonly Job[],
+  actions: readonly Action[],
+  period: Period,
+): readonly Mark[] {
   const ofJobs = new Map(jobs.map((job): [Job, Change[]] => [job, []]));
   const others: Mark[] = [];
   for (const together of simultaneous(changes)) {
@@ -78,12 +83,12 @@ function withUser(mark: Mark, actions: readonly Action[]): Mark {
 }
 
 function markOf(changes: readonly Change[], period: Period): Mark {
-  const fault = changes.some(({ twiceMs }) => twiceMs > 0)
-    ? "network partition"
-    : faultsIn(changes);
+  const fault = changes.some(({ twiceMs }) => twiceMs > 0) ? "network partition" : faultsIn(changes);
   const isFailure =
     fault !== undefined || changes.some(({ from, to }) => from.length === 0 || to.length === 0);
-  const isOngoing = changes.some(({ to, toMs, unservedMs }) => to.length === 0 && unservedMs > 0 && toMs === period.toMs);
+  const isOngoing = changes.some(
+    ({ to, toMs, unservedMs }) => to.length === 0 && unservedMs > 0 && toMs === period.toMs,
+  );
   const outcomes = outcomesOf(changes);
   const hasMoved = changes.some(({ from, to }) => from.length > 0 && to.some((node) => !from.includes(node)));
   return {

@@ -18,7 +18,10 @@ export function offlineNodes({ nodes }: StatusDocument): readonly Node[] {
 /** Where each group runs, and where each primary is. Clones are left out, because they do not move. */
 export function placementOf({ groups }: StatusDocument): readonly Placement[] {
   return groups.flatMap(({ key, copyOf, owner, state, role }) =>
-    owner !== null && state !== "stopped" && state !== "failed" && (copyOf === undefined || role === "promoted")
+    owner !== null &&
+    state !== "stopped" &&
+    state !== "failed" &&
+    (copyOf === undefined || role === "promoted")
       ? { group: copyOf ?? key, node: owner }
       : [],
   );
@@ -55,7 +58,8 @@ export function enterState(
   for (const isPrimary of [true, false]) {
     const misplaced = placementOf(status).filter(
       ({ group, node }) =>
-        status.groups.some(({ copyOf }) => copyOf === group) === isPrimary && !serversOf(group).includes(node),
+        status.groups.some(({ copyOf }) => copyOf === group) === isPrimary &&
+        !serversOf(group).includes(node),
     );
     for (const { group, node } of misplaced) cluster.move(status.node, group, node);
     if (misplaced.length > 0) settle();
@@ -73,19 +77,19 @@ function settingsOf({ record, groups }: StatusDocument): readonly RecordChange[]
       Object.entries(values).map(([name, value]): RecordChange => ({ kind: "attribute", node, name, value })),
     ),
     ...nodesIn("standby", record),
-    ...record.wishes.map(
-      ({ kind, group, node, role }): RecordChange => ({
-        kind: "wish",
-        wish: { kind, group, node, ...(role !== undefined && { role }) },
-      }),
-    ),
+    ...record.wishes.map(({ kind, group, node, role }): RecordChange => ({
+      kind: "wish",
+      wish: { kind, group, node, ...(role !== undefined && { role }) },
+    })),
     // Simulated agents always work, so a ban stands for an obstacle, and a group that has failed for good is disabled.
     ...groups.flatMap(({ key, copyOf: group = key, obstacles = [] }) =>
       obstacles.map(({ node }): RecordChange => ({ kind: "wish", wish: { kind: "ban", group, node } })),
     ),
-    ...[...(record.disabled ?? []), ...failed.map(({ key }) => key)].map(
-      (group): RecordChange => ({ kind: "disable", group, on: true }),
-    ),
+    ...[...(record.disabled ?? []), ...failed.map(({ key }) => key)].map((group): RecordChange => ({
+      kind: "disable",
+      group,
+      on: true,
+    })),
   ];
 }
 

@@ -33,8 +33,7 @@ function groupLine({ group, servedBy, why, unservedMs, twiceMs }: GroupEnd, outp
       ? paint(output, "red", "no node")
       : servedBy.map((name) => sanitize(name)).join(" and ");
   const unserved = unservedMs === 0 ? "never unserved" : `not served for ${durationText(unservedMs)}`;
-  const twice =
-    twiceMs === 0 ? "" : `, ${paint(output, "red", `split brain for ${durationText(twiceMs)}`)}`;
+  const twice = twiceMs === 0 ? "" : `, ${paint(output, "red", `split brain for ${durationText(twiceMs)}`)}`;
   const reason = why === undefined || servedBy.length === 0 ? "" : ` (${sanitize(why)})`;
   return `  ${sanitize(group)}  ${where}${reason}; ${unserved}${twice}\n`;
 }

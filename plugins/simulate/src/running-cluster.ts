@@ -33,7 +33,8 @@ export async function startOf(machine: Machine, runDirectory: string, model: Clu
     const { status } = (await unlessDaemonIsDown(ownStatus(machine, runDirectory, { peers: true }))) ?? {};
     if (status === undefined) return { freshBecause: "no daemon answers on this machine" };
     const answer = await askNode(machine, runDirectory, status.node, "simulate", {}, ANSWER_MS);
-    if (!answer.ok) return { freshBecause: `the daemon does not report its configuration (${answer.reason})` };
+    if (!answer.ok)
+      return { freshBecause: `the daemon does not report its configuration (${answer.reason})` };
     return answer.value === digestOf(model)
       ? { status }
       : { freshBecause: "the daemon runs another configuration" };

@@ -66,7 +66,13 @@ async function simulated(files: Record<string, string | undefined>, given: TestO
     const [deed = "kill", target = ""] = step.split(" ");
     return parseStep(deed as Parameters<typeof parseStep>[0], target);
   });
-  const allOptions = { haDir: made.path, runDir: `${made.path}/run`, agentsTake: 0.5, ...options, steps: parsed };
+  const allOptions = {
+    haDir: made.path,
+    runDir: `${made.path}/run`,
+    agentsTake: 0.5,
+    ...options,
+    steps: parsed,
+  };
   const exitCode = await simulate(
     machine,
     allOptions,

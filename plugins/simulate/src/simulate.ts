@@ -60,10 +60,20 @@ export async function simulate(
   if (!configuration.ok) return refuseConfiguration(configuration, terminal.err, "nothing is simulated, ");
   const setting = settingOf(configuration.nodes, configuration.signs, options.agentsTake * 1000);
   if (options.steps.length === 0) return liveAtRandom(machine, setting, options, terminal, signal);
-  return printWhatIf(setting, await startOf(machine, options.runDir ?? DEFAULT_RUN_DIRECTORY, configuration.model), options, terminal);
+  return printWhatIf(
+    setting,
+    await startOf(machine, options.runDir ?? DEFAULT_RUN_DIRECTORY, configuration.model),
+    options,
+    terminal,
+  );
 }
 
-function printWhatIf(setting: Setting, start: Start, options: SimulateOptions, { out, err }: Terminal): number {
+function printWhatIf(
+  setting: Setting,
+  start: Start,
+  options: SimulateOptions,
+  { out, err }: Terminal,
+): number {
   const steps = inOrder(options.steps);
   const { nodes, ends = [] } = setting.scene;
   const offline = "status" in start ? offlineNodes(start.status).map(({ name }) => name) : [];

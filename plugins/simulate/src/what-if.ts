@@ -69,8 +69,12 @@ function caveatsOf(status: StatusDocument, play: Play): readonly string[] {
   const misplaced = placementOf(status).filter(({ group, node }) => !play.servers(group).includes(node));
   const unsafe = (status.replication ?? []).filter(({ isFailoverSafe }) => !isFailoverSafe);
   return [
-    ...unreachable.map(({ name }) => `${status.node} cannot reach ${name}, which is simulated as powered off.`),
-    ...misplaced.map(({ group, node }) => `${group} runs on ${node}, but the simulation could not put it there.`),
+    ...unreachable.map(
+      ({ name }) => `${status.node} cannot reach ${name}, which is simulated as powered off.`,
+    ),
+    ...misplaced.map(
+      ({ group, node }) => `${group} runs on ${node}, but the simulation could not put it there.`,
+    ),
     ...unsafe.map(
       ({ group }) =>
         `A failover of ${group} is not safe now, and replication is not simulated. Run \`systole status\` to see why.`,
@@ -139,7 +143,8 @@ class Play {
     this.say("everything is put back");
     cluster.heal();
     for (const node of cluster.nodes.values()) if (node.alive && node.frozen) cluster.thaw(node.name);
-    for (const node of cluster.nodes.values()) if (!node.alive && !offline.includes(node.name)) cluster.start(node.name);
+    for (const node of cluster.nodes.values())
+      if (!node.alive && !offline.includes(node.name)) cluster.start(node.name);
     for (const { deed, names } of steps) {
       const [name] = names;
       if (deed !== "standby" || name === undefined || status?.record?.modes[name] === "standby") continue;

@@ -1,10 +1,10 @@
-// The page's certificate: one that `openssl` makes and signs with its own key, or the operator's.
+// The web UI's certificate: one that `openssl` makes and signs with its own key, or the operator's.
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { errorText } from "@systole/core/ports";
 import { type Machine, orUndefined, scratchDirectory } from "@systole/daemon/internal/host";
-import { readNamedFile } from "./page-unit.js";
+import { readNamedFile } from "./ui-unit.js";
 
 /** Every certificate that is made has this name, so that Prometheus can also verify a node that has joined later. */
 export const COMMON_NAME = "systole-web";

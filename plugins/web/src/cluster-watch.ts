@@ -1,7 +1,8 @@
 // What `systole web` knows of the cluster: the status, which it asks the daemon for, and the events, which it follows.
 import { errorText } from "@systole/core/errors";
 import {
-  alertsIn, summaryOf,
+  alertsIn,
+  summaryOf,
   askNode,
   askReading,
   followEvents,
@@ -12,7 +13,7 @@ import {
 } from "@systole/daemon/internal/host";
 import type { FenceDocument, StatusDocument } from "@systole/daemon/internal";
 import { MoveCounters } from "./move-counters.js";
-import type { PageQuestion, Settings } from "./page-questions.js";
+import type { UiQuestion, Settings } from "./ui-questions.js";
 
 /** A daemon that does not answer for so long counts as not working. */
 const ANSWER_MS = 2000;
@@ -27,7 +28,7 @@ const DEVICES_ANSWER_MS = 30_000;
 const MAX_RECENT = 1000;
 
 export interface Seen {
-  readonly status: StatusDocument & { readonly alerts: ReturnType<typeof alertsIn>; readonly summary: ReturnType<typeof summaryOf> };
+  readonly status: StatusDocument & { readonly alerts: ReturnType<typeof alertsIn> };
   readonly version: string;
   /** The process id of the daemon. */
   readonly pid: number;
@@ -76,11 +77,15 @@ export class ClusterWatch {
     const { status, version, pid } = answer;
     const alerts = alertsIn(status);
     // A daemon older than 2.0 sends no summary.
-    return { status: { ...status, alerts, summary: status.summary ?? summaryOf({ ...status, alerts }) }, version, pid };
+    return {
+      status: { ...status, alerts, summary: status.summary ?? summaryOf({ ...status, alerts }) },
+      version,
+      pid,
+    };
   }
 
   /** Asks the service `page` of this node's daemon. Rejects with the reason if there is no answer. */
-  async ask(question: PageQuestion, timeoutMs: number): Promise<unknown> {
+  async ask(question: UiQuestion, timeoutMs: number): Promise<unknown> {
     const { node } = (await this.seen()).status;
     const answer = await askNode(this.machine, this.runDirectory, node, "page", question, timeoutMs);
     if (!answer.ok) throw new Error(answer.reason);

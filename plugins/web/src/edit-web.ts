@@ -1,6 +1,6 @@
 // Writes the key `web` into the text of a systole.yaml, with the groups that its unit needs. Comments stay.
 import { setIn, settingsOf, withSettings } from "@systole/daemon/internal/host";
-import { operatorsOf } from "./page-unit.js";
+import { operatorsOf } from "./ui-unit.js";
 import type { WebYaml } from "./settings.js";
 
 /** `text` must have no errors. */

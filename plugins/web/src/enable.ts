@@ -1,4 +1,4 @@
-// `systole web enable` and `disable`: edit the key `web` of systole.yaml and apply it. Each daemon then sees to its own page, and is asked how that went.
+// `systole web enable` and `disable`: edit the key `web` of systole.yaml and apply it. Each daemon then sees to its own web UI, and is asked how that went.
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { resolve } from "node:path";
@@ -30,8 +30,8 @@ import {
 } from "./certificate.js";
 import { webIn, withWeb } from "./edit-web.js";
 import { type Login, loginFor, type LoginOptions } from "./logins.js";
-import { type PageSetupQuestion, PageState, SET_UP_BY_HAND } from "./page-keeper.js";
-import { readNamedFile } from "./page-unit.js";
+import { type UiSetupQuestion, UiState, SET_UP_BY_HAND } from "./ui-keeper.js";
+import { readNamedFile } from "./ui-unit.js";
 import { NewFiles } from "./secret-files.js";
 import { DEFAULT_PORT, type WebYaml } from "./settings.js";
 
@@ -48,7 +48,7 @@ export interface DisableOptions extends ChangeOptions {
   readonly user?: string;
 }
 
-/** Two looks of a daemon at a page that does not start. */
+/** Two looks of a daemon at a web UI that does not start. */
 const SETTLE_MS = 90_000;
 
 export async function enable(machine: Machine, options: EnableOptions, terminal: Terminal): Promise<number> {
@@ -83,7 +83,7 @@ export async function enable(machine: Machine, options: EnableOptions, terminal:
             .join(""),
         );
       return {
-        ...(applied.ok ? await settled(machine, applied, "serves the page", options.runDir) : applied),
+        ...(applied.ok ? await settled(machine, applied, "serves the web UI", options.runDir) : applied),
         details,
       };
     },
@@ -108,17 +108,17 @@ export async function disable(
           ok: true,
           changed: false,
           reason:
-            "systole.yaml has no page; `systemctl disable --now systole-web` ends one that was set up by hand",
+            "systole.yaml has no web UI; `systemctl disable --now systole-web` ends one that was set up by hand",
         };
       const others = Object.entries(before.users).filter(([name]) => name !== user);
       if (others.length === 0)
         throw new Error(
-          `${user} is the last user; add another first, or end the page with \`systole web disable\``,
+          `${user} is the last user; add another first, or end the web UI with \`systole web disable\``,
         );
       const web = user === undefined ? undefined : { ...before, users: Object.fromEntries(others) };
       const applied = await applyWeb(change, web, new NewFiles(machine.files, change.haDirectory));
       const done =
-        user === undefined ? "has stopped the page and deleted its files" : `refuses the user ${user}`;
+        user === undefined ? "has stopped the web UI and deleted its files" : `refuses the user ${user}`;
       return applied.ok ? settled(machine, applied, done, options.runDir) : applied;
     },
   );
@@ -126,9 +126,9 @@ export async function disable(
 
 async function ask(
   machine: Machine,
-  question: PageSetupQuestion,
+  question: UiSetupQuestion,
   runDir: string,
-): Promise<readonly NodeAnswer<PageState>[]> {
+): Promise<readonly NodeAnswer<UiState>[]> {
   const answers = await askNodes(
     machine,
     runDir,
@@ -136,7 +136,7 @@ async function ask(
     question,
     question === "settle" ? { timeoutMs: SETTLE_MS } : {},
   );
-  return answers.map((answer) => checked(answer, PageState));
+  return answers.map((answer) => checked(answer, UiState));
 }
 
 async function requireFitNodes(machine: Machine, runDir: string, isFirst: boolean): Promise<void> {
@@ -274,7 +274,7 @@ function linesOf(
   { users }: Login,
 ): readonly string[] {
   return [
-    `page         ${url}`,
+    `web UI       ${url}`,
     ...(others.length > 0 ? [`also at      ${others.join(" ")}`] : []),
     `user         ${user}, who may ${users[user]?.actions === true ? "move and restart groups" : "read; --actions allows moves too"}`,
     `password     ${password === undefined ? "is not shown; --new-password makes another" : `${password} (shown only now)`}`,

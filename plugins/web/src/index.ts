@@ -13,36 +13,36 @@ export default definePlugin({
     host.provide(CommandLine, "web", {
       useValue: {
         commands,
-        examples: { "web enable": "serve the page, health checks and metrics on every node" },
+        examples: { "web enable": "serve the web UI, health checks and metrics on every node" },
       },
     });
     host.provide(Settings, "web", { useValue: settings });
     host.provide(
       PeerService,
       "page",
-      lazyService(async () => (await import("./page-service.js")).pageService),
+      lazyService(async () => (await import("./ui-service.js")).uiService),
     );
     host.provide(
       PeerService,
       "page-setup",
-      lazyService(async () => (await import("./page-keeper.js")).setupService),
+      lazyService(async () => (await import("./ui-keeper.js")).setupService),
     );
-    // The folder is left of a page that was disabled while this daemon did not run.
+    // The folder is left of a web UI that was disabled while this daemon did not run.
     host.provide(
       Task,
       "web",
       lazyTask((context) =>
         context.model().web !== undefined ||
         context.machine.files.blocking.exists(join(context.directories.run, "web"))
-          ? import("./page-keeper.js").then(({ taskOf }) => taskOf(context))
+          ? import("./ui-keeper.js").then(({ taskOf }) => taskOf(context))
           : undefined,
       ),
     );
     host.provide(GiveBack, "web", {
       useValue: {
         giveBack: (machine, { haDir, runDir }) =>
-          import("./page-unit.js").then(({ PageUnit }) =>
-            new PageUnit(machine, { ha: haDir, run: runDir }).remove(),
+          import("./ui-unit.js").then(({ UiUnit }) =>
+            new UiUnit(machine, { ha: haDir, run: runDir }).remove(),
           ),
       },
     });

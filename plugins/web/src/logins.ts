@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { compare, hash, truncates } from "bcryptjs";
 import { askSecret, hasTerminal, type Machine } from "@systole/daemon/internal/host";
-import { readNamedFile } from "./page-unit.js";
+import { readNamedFile } from "./ui-unit.js";
 import type { NewFiles } from "./secret-files.js";
 import { USER_ADVICE, USER_NAME, type WebYaml } from "./settings.js";
 

@@ -3,7 +3,7 @@ import { nameOfCluster, summaryOf } from "@systole/daemon/internal/host";
 import type { StatusDocument } from "@systole/daemon/internal";
 import type { Seen } from "./cluster-watch.js";
 import { flag, gauge, type Family, type Sample } from "./exposition.js";
-import type { Settings } from "./page-questions.js";
+import type { Settings } from "./ui-questions.js";
 import { replicationMetrics } from "./replication-metrics.js";
 
 type Node = StatusDocument["nodes"][number];
@@ -89,7 +89,9 @@ function groupMetrics(status: StatusDocument): readonly Family[] {
     gauge(
       "systole_group_served",
       "0 if the group is in an outage, as `systole status` reports it. Absent while the group is not monitored.",
-      enabled.flatMap((group) => (unmonitored.includes(group) ? [] : { labels: { group }, value: flag(!down.includes(group)) })),
+      enabled.flatMap((group) =>
+        unmonitored.includes(group) ? [] : { labels: { group }, value: flag(!down.includes(group)) },
+      ),
     ),
     gauge(
       "systole_group_failover_safe",

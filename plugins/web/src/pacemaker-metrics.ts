@@ -4,7 +4,7 @@ import type { ClusterModel } from "@systole/core";
 import { writtenName } from "@systole/core/ports";
 import type { StatusDocument } from "@systole/daemon/internal";
 import { flag, type Family, type Sample } from "./exposition.js";
-import type { Settings } from "./page-questions.js";
+import type { Settings } from "./ui-questions.js";
 
 type Group = StatusDocument["groups"][number];
 type Resource = Group["resources"][number];
@@ -79,7 +79,7 @@ export function pacemakerMetrics(
     ]),
     gauge("corosync_quorum_votes", "Votes in the cluster; one line for each kind", votes(status)),
     gauge("corosync_member_votes", "The votes of each active node", memberVotes(status)),
-    gauge("corosync_ring_errors", "Links over which a living node is not heard", [
+    gauge("corosync_ring_errors", "Links over which an online node is unreachable", [
       { value: ringErrors(status) },
     ]),
   ];

@@ -1,5 +1,5 @@
 // Ports that tell load balancers, without a password, whether this node serves a group. They have servers of their own, so that no request can reach
-// the page, the metrics or the API, and they say only yes or no: a group that does not exist and a daemon that does not answer are a no.
+// the web UI, the metrics or the API, and they say only yes or no: a group that does not exist and a daemon that does not answer are a no.
 import type { IncomingMessage } from "node:http";
 import { errorText } from "@systole/core/errors";
 import { type Machine, type OpenPort, pause, type Socket } from "@systole/daemon/internal/host";

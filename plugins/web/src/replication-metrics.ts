@@ -29,7 +29,7 @@ export function replicationMetrics(replication: readonly Replication[] | undefin
     ),
     gauge(
       "systole_replica_state",
-      "The role or state of a copy; always 1.",
+      "The role or state of a replica; always 1.",
       copies.map(({ group, copy: { node, state } }) => ({ labels: { group, node, state }, value: 1 })),
     ),
     ofCopies(
@@ -39,7 +39,7 @@ export function replicationMetrics(replication: readonly Replication[] | undefin
     ),
     ofCopies(
       "systole_replica_synchronous",
-      "1 if commits wait for this copy, or for another such one.",
+      "1 if commits wait for this replica, or for another such one.",
       ({ isSynchronous }) => flag(isSynchronous),
     ),
     ofCopies(

@@ -1,4 +1,4 @@
-// Serves what `systole web` offers over HTTP: health checks, metrics, the status and events of the cluster, and the page.
+// Serves what `systole web` offers over HTTP: health checks, metrics, the status and events of the cluster, and the web UI.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -10,9 +10,9 @@ import { condition, groupIn, liveness, readiness, serving, type Verdict } from "
 import { HttpListener } from "./listener.js";
 import { groupNames, nodeMetrics } from "./metrics.js";
 import { pacemakerMetrics } from "./pacemaker-metrics.js";
-import type { PageApi } from "./page-api.js";
-import { pageFile, startPage } from "./page-files.js";
-import { shownEventOf } from "./page-stories.js";
+import type { UiApi } from "./ui-api.js";
+import { uiFile, startPage } from "./ui-files.js";
+import { shownEventOf } from "./ui-timelines.js";
 import { Passwords } from "./passwords.js";
 import type { WebConfig, WebConfigFile } from "./web-config.js";
 
@@ -30,13 +30,13 @@ const HEADERS = {
   "cache-control": "no-store",
   "content-security-policy": "default-src 'none'; frame-ancestors 'none'",
   "cross-origin-resource-policy": "same-origin",
-  // With `no-referrer`, some browsers hide the origin of the page's own requests.
+  // With `no-referrer`, some browsers hide the origin of the web UI's own requests.
   "referrer-policy": "same-origin",
   "x-content-type-options": "nosniff",
   "x-frame-options": "deny",
 };
 
-const INDEX = `Systole. A browser shows a page here.
+const INDEX = `Systole. A browser shows the web UI here.
 
 /live             200 if the daemon of this node answers
 /ready            200 if this node can run groups
@@ -56,7 +56,7 @@ interface Page {
 
 export interface WebServerInit {
   readonly watch: ClusterWatch;
-  readonly api: PageApi;
+  readonly api: UiApi;
   readonly config: Pick<WebConfigFile, "current">;
   /** Names by which clients may call the server, besides addresses, this machine's own names and those of the certificate. */
   readonly hosts: readonly string[];
@@ -155,7 +155,7 @@ export class WebServer {
       return { status: 200, ...page, headers: { "content-security-policy": policy } };
     }
     if (path === "/") return text(200, INDEX);
-    const file = pageFile(this.machine.files, path);
+    const file = uiFile(this.machine.files, path);
     if (file !== undefined) return { status: 200, ...file };
     if (path === "/metrics")
       return { status: 200, type: EXPOSITION_TYPE, body: exposition(await this.#metrics()) };

@@ -186,7 +186,7 @@ describe("actions", () => {
     expect(await get(await serveWithUsers([]), as("alice"), "POST", MOVE)).toMatchObject({ status: 403 });
   });
 
-  it("reach the daemon only as routine requests that an operator sends from the page itself", async () => {
+  it("reach the daemon only as routine requests that an operator sends from the web UI itself", async () => {
     const url = await serveWithUsers(["alice"]);
     const statusOf = async (headers: object, body = MOVE) =>
       (await get(url, { ...as("alice"), ...headers }, "POST", body)).status;

@@ -5,7 +5,7 @@ import { errorText } from "@systole/core/errors";
 import { EXIT_CODES, type Machine, sanitize, type Terminal } from "@systole/daemon/internal/host";
 import { ClusterWatch } from "./cluster-watch.js";
 import { placeOf, type Place } from "./listener.js";
-import { PageApi } from "./page-api.js";
+import { UiApi } from "./ui-api.js";
 import { probeAt, type Probe } from "./probes.js";
 import { admitsEverybody, WebConfigFile, type WebConfig } from "./web-config.js";
 import { WebServer } from "./web-server.js";
@@ -45,7 +45,7 @@ export async function web(
     probes.push(probe);
   }
   for (const warning of warningsOf(machine, options, place, config.current())) say(warning);
-  const api = new PageApi(machine, {
+  const api = new UiApi(machine, {
     watch,
     runDirectory: options.runDir,
     signal,

@@ -70,7 +70,9 @@ export class Outages implements Observer {
     { needsPrimary = false }: { readonly needsPrimary?: boolean } = {},
   ) {
     const rules = needsPrimary ? (cluster.plan.placement?.groups ?? []) : [];
-    this.promotable = new Set(rules.flatMap(({ name, promotable }) => (promotable === undefined ? [] : name)));
+    this.promotable = new Set(
+      rules.flatMap(({ name, promotable }) => (promotable === undefined ? [] : name)),
+    );
     this.groups = cluster.plan.groups.map((spec) => watchedGroup(spec));
   }
 
@@ -116,7 +118,10 @@ export class Outages implements Observer {
     return this.reachable().flatMap((node) => (this.serves(node, spec) ? node.name : []));
   }
 
-  private serves({ running, promoted }: SimNode, { key, resources }: Pick<GroupSpec, "key" | "resources">): boolean {
+  private serves(
+    { running, promoted }: SimNode,
+    { key, resources }: Pick<GroupSpec, "key" | "resources">,
+  ): boolean {
     return (
       resources.every(({ name }) => running.has(name)) &&
       (!this.promotable.has(key) || resources.some(({ name }) => promoted.has(name)))

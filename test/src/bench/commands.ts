@@ -68,7 +68,7 @@ async function measure(groups: number, rounds: number, launcher: string): Promis
       const { page, close } = await openBrowser();
       await timed(FIRST_VIEW, async () => {
         await page.goto(server.url);
-        await page.getByRole("heading", { name: "Every group is served", exact: true }).waitFor();
+        await page.getByRole("heading", { name: / (is|are) served\.$/ }).waitFor();
       }).finally(close);
     }
     return times;

@@ -42,5 +42,7 @@ it("calls it an outage when a service is found dead at the end of maintenance", 
   await cluster.pass(20_000);
   await alpha.must("maintenance off");
   await cluster.pass(20_000);
-  expect((await marksOn(alpha)).slice(before.length)).toEqual([expect.stringMatching(/^(outage|failover): /)]);
+  expect((await marksOn(alpha)).slice(before.length)).toEqual([
+    expect.stringMatching(/^(outage|failover): /),
+  ]);
 });

@@ -58,7 +58,9 @@ it("begins with a fresh cluster for a file that is not the running one, and says
   const { alpha } = await daemons(2);
   await alpha.must("move web bravo");
   expect(await alpha.must("simulate --kill bravo")).toContain("as it is now: web on bravo.");
-  alpha.edit(YAML, (text) => text.replace(/deadtime: \w+|$/, (old) => (old ? "deadtime: 9s" : "timings: { deadtime: 9s }\n")));
+  alpha.edit(YAML, (text) =>
+    text.replace(/deadtime: \w+|$/, (old) => (old ? "deadtime: 9s" : "timings: { deadtime: 9s }\n")),
+  );
   expect(await alpha.must("simulate --kill bravo")).toMatch(
     /a fresh cluster, because the daemon runs another configuration\.\n.*web on alpha/,
   );

@@ -90,7 +90,7 @@ export async function openPageLab(groups = SHOP, timings = TIMINGS): Promise<Pag
     cluster.onClose(web.close);
     ({ page } = browser);
     await page.goto(web.url);
-    await page.getByRole("heading", { name: "Every group is served", exact: true }).waitFor();
+    await page.getByRole("heading", { name: / (is|are) served\.$/ }).waitFor();
   });
   return { cluster, page, close: () => cluster.close() };
 }

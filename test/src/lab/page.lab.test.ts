@@ -1,4 +1,4 @@
-// The page of `systole web` in Chromium, used as an operator would while a real cluster fails behind it. The tests of a cluster build on each other.
+// The web UI of `systole web` in Chromium, used as an operator would while a real cluster fails behind it. The tests of a cluster build on each other.
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
@@ -59,7 +59,7 @@ async function ownerOf(group: string): Promise<unknown> {
   return (await lab.cluster.status("bravo"))?.groups.find(({ key }) => key === group)?.owner;
 }
 
-describeInLab("the page", () => {
+describeInLab("the web UI", () => {
   withCluster();
 
   it("moves a group with the keyboard alone, after showing the plan and the command", async () => {
@@ -108,32 +108,41 @@ describeInLab("the page", () => {
   it("says what broke, as plain text, and offers the remedy", async () => {
     await follow("Now");
     for (const node of lab.cluster.nodes) node.write([{ path: BROKEN, text: "<b>disk</b> is full\n" }]);
-    await textOf(page.locator("h1")).toContain("2 of 3 groups are not served");
+    await textOf(page.locator("h1")).toContain("web and db are down");
     await textOf(region("Problems")).toMatch(/<b>disk<\/b> is full[^]*systole cleanup db/);
-    await textOf(group("db")).toMatch(/^db\s+not served/);
+    await textOf(group("db")).toMatch(/^db\s+down/);
     await page.getByText("Clear failures …").first().click();
     for (const node of lab.cluster.nodes) node.remove(BROKEN);
     await confirm("Clear failures of db");
     await expect.poll(() => page.title(), PATIENTLY).toBe("✔ shop – Systole");
   });
 
-  it("predicts a failover, then shows it and tells its story from the journals of the living nodes", async () => {
+  it("closes a dialog when the operator goes back", async () => {
+    await follow("web");
+    await button("Restart …").click();
+    await page.goBack();
+    await textOf(page.getByRole("dialog")).toBe("");
+  });
+
+  it("predicts a failover, then shows it and tells its timeline from the event logs of the living nodes", async () => {
     await follow("What if");
     await button("Simulate").click();
     await textOf(region("What happens")).toMatch(/web\s+alpha\s+charlie\s+[\d.]+ s/);
     await follow("Now");
     await lab.cluster.inject({ kind: "power-off", node: "alpha" });
     await textOf(group("web")).toMatch(/^web\s+charlie/);
-    await textOf(region("Problems")).toMatch(/alpha is not heard\s+What to do/);
+    await textOf(region("Problems")).toMatch(
+      /alpha is (not heard|offline|unreachable)[^]*What happened to alpha/,
+    );
     expect(await ownerOf("web")).toBe("charlie");
     await follow("web", "Earlier changes");
     await textOf(region("Changes of web")).toMatch(
-      /journals of (bravo, charlie|charlie, bravo)[^]*bravo declares alpha dead[^]*charlie has started nginx/,
+      /event logs of (bravo, charlie|charlie, bravo)[^]*bravo declares alpha dead[^]*charlie has started nginx/,
     );
-    await follow("Story");
+    await follow("Timeline");
     await textOf(region("Events, the latest first")).toContain("bravo declares alpha dead");
     await follow("Links and quorum");
-    await textOf(region("Peers")).toMatch(/alpha[^]*eth0 silent[^]*bravo[^]*eth0 up/);
+    await textOf(region("Peers")).toMatch(/alpha[^]*eth0 down[^]*bravo[^]*eth0 up/);
   });
 
   it("explains why a move to a dead node is not possible", async () => {
@@ -157,7 +166,7 @@ describeInLab("the page", () => {
 
   it("fits a phone in every view", { tags: "soak" }, async () => {
     await page.setViewportSize({ width: 360, height: 700 });
-    for (const link of ["Story", "Links and quorum", "What if", "Now", "web"]) {
+    for (const link of ["Timeline", "Links and quorum", "What if", "Now", "web"]) {
       await follow(link);
       await textOf(page.locator("main")).not.toContain("Asking");
       expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
@@ -179,7 +188,7 @@ describeInLab("the page", () => {
   });
 });
 
-describeInLab("the page on a wall, after a night", { tags: "soak" }, () => {
+describeInLab("the web UI on a wall, after a night", { tags: "soak" }, () => {
   let night: Awaited<ReturnType<typeof openNight>>;
   beforeAll(async () => {
     night = await openNight();
@@ -189,16 +198,16 @@ describeInLab("the page on a wall, after a night", { tags: "soak" }, () => {
   const happened = () => textOf(region("In the last day"));
   const marks = async () => JSON.parse(await night.systole("history", "--json", "web")).marks;
 
-  it("shows a node as late before it is dead", async () => {
+  it("shows a node as unreachable before it is offline", async () => {
     await night.cluster.inject({ kind: "isolate", node: "alpha" });
-    await expect.poll(() => page.locator("h1").innerText(), PATIENTLY).toContain("alpha is late");
+    await expect.poll(() => region("Nodes").innerText(), PATIENTLY).toMatch(/alpha\s+unreachable for/);
   });
 
   it("tells the update, the drill and the failover on its first screen, with all groups and nodes", async () => {
     await happened().toContain("1 failover, 1 update, 1 drill\n");
     await happened().toMatch(/alpha was lost: .*moved to .*; not served for up to [\d.]+ s/);
     await textOf(page.locator("main")).toMatch(/60 of 60 served[^]*2 of 3 online/);
-    await textOf(region("Upkeep")).toMatch(
+    await textOf(region("Updates and checks")).toMatch(
       /update\s.*done[^]*drill\s.*passed[^]*files of web[^]*Doctor\s+\d/,
     );
     expect(await page.locator(".heading").count()).toBe(60);
@@ -206,11 +215,11 @@ describeInLab("the page on a wall, after a night", { tags: "soak" }, () => {
     for (const box of bottoms) expect((box?.y ?? 2000) + (box?.height ?? 0)).toBeLessThanOrEqual(1080);
   });
 
-  it("opens the story of a mark", async () => {
+  it("opens the timeline of a mark", async () => {
     await group("web")
       .getByRole("link", { name: /^failover/ })
       .click();
-    await textOf(region("The story of web")).toMatch(/declares alpha dead[^]*charlie has started nginx/);
+    await textOf(region("Timeline of web")).toMatch(/declares alpha dead[^]*charlie has started nginx/);
     expect(await region("Groups").innerText()).toMatch(/web\s+[\d:]+\s+alpha\s+charlie\s+[\d.]+ s/);
   });
 
@@ -220,7 +229,7 @@ describeInLab("the page on a wall, after a night", { tags: "soak" }, () => {
     const before = (await marks()).map(told);
     await night.cluster.inject({ kind: "mend" });
     await follow("Now");
-    await textOf(page.locator("h1")).toMatch(/Every group is served$/);
+    await textOf(page.locator("h1")).toMatch(/ are served\.$/);
     for (const node of night.cluster.nodes) {
       await node.host.must(["rm", "-r", "/var/lib/systole/journal"]);
       await node.host.must([process.execPath, LAUNCHER, "restart-daemon"]);
@@ -235,7 +244,7 @@ describeInLab("the page on a wall, after a night", { tags: "soak" }, () => {
   });
 });
 
-describeInLab("the page with 250 groups", { tags: "soak" }, () => {
+describeInLab("the web UI with 250 groups", { tags: "soak" }, () => {
   const each = (line: (index: number) => string): string =>
     Array.from({ length: 250 }, (_, index) => `  ${line(index)}\n`).join("");
   const groups = each(
@@ -258,7 +267,7 @@ describeInLab("the page with 250 groups", { tags: "soak" }, () => {
   });
 
   it("plans the standby of a node", async () => {
-    await page.getByRole("listitem", { name: "charlie" }).getByText("Standby").click();
+    await page.getByRole("listitem", { name: "charlie" }).getByText("Put in standby").click();
     await textOf(page.getByRole("dialog")).toMatch(/stop g\d+ on charlie[^]*Show all \d{3}/);
     expect(await planSteps()).toHaveLength(12);
     await page.keyboard.press("Escape");
@@ -266,7 +275,7 @@ describeInLab("the page with 250 groups", { tags: "soak" }, () => {
 
   it("puts a broken group first", async () => {
     for (const node of lab.cluster.nodes) node.write([{ path: "/etc/ha.d/r200.broken", text: "broken\n" }]);
-    await textOf(page.locator(".heading").first()).toMatch(/^g200\s+not served/);
+    await textOf(page.locator(".heading").first()).toMatch(/^g200\s+down/);
     expect(await page.title()).not.toBe("✔ shop – Systole");
   });
 });

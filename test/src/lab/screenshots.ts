@@ -35,7 +35,7 @@ try {
     .getByRole("listitem", { name: "web" })
     .getByRole("link", { name: /^failover/ })
     .click();
-  await page.getByText("From the journals of").first().waitFor();
+  await page.getByText("From the event logs of").first().waitFor();
   await save("story");
 } finally {
   await close();

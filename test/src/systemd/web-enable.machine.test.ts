@@ -96,12 +96,12 @@ it("leaves a page alone that was set up by hand, and says how to replace it", as
   await bravo.must(`systemctl is-active systole-web; ${/`(.*)`/.exec(stderr)?.[1]}`);
 });
 
-it("serves the page on every node after one command, moves a group from it, and loses no request", async () => {
+it("serves the web UI on every node after one command, moves a group from it, and loses no request", async () => {
   const visit = await visitors.during(async () => {
     const said = await bravo.must(documented("docs/page.md", "enable"));
     admin = `admin:${passwordIn(said)}`;
     await trust(bravo, said);
-    expect(said).toContain(`page         https://${ADDRESS}:9664\n`);
+    expect(said).toContain(`web UI       https://${ADDRESS}:9664\n`);
     for (const address of [ADDRESS, ...all.map((machine) => machine.address)]) {
       expect(await curl(`https://${address}:9664/health`, "-u", admin)).toMatch(/200$/);
       expect(await curl(`https://${address}:9664/health`)).toMatch(/401$/);
@@ -145,7 +145,7 @@ it("takes users, passwords and certificates without a restart, and deletes the f
   );
   const own = "systole web enable --cert own.crt --key own.key --password-file -";
   const said = await alpha.must(own, "chosen by me\n");
-  expect(said).toContain("page         https://ha.example:9664");
+  expect(said).toContain("web UI       https://ha.example:9664");
   await trust(alpha, said);
   expect(await statuses(admin, "ha.example")).toEqual(["401", "401", "401"]);
   admin = "admin:chosen by me";

@@ -107,10 +107,10 @@ it("takes a renewed certificate and forgets a removed user, without a restart", 
   expect(await pidOfWeb()).toBe(pid);
 });
 
-it("tells the history and its stories as the user of the unit", async () => {
+it("tells the history and its timelines as the user of the unit", async () => {
   const answerTo = (path: string) => curl("-u", "alice:secret", `https://${alpha.address}:9664/api/${path}`);
   expect(await answerTo("served?since=1d")).toMatch(/"servedPercent":100.*200$/s);
-  expect(await answerTo("story?name=web&since=1d")).toMatch(/alpha has started 192.*200$/s);
+  expect(await answerTo("timeline?name=web&since=1d")).toMatch(/alpha has started 192.*200$/s);
 });
 
 it("keeps the former certificate while the new one does not fit its key", async () => {

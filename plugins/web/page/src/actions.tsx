@@ -65,13 +65,19 @@ function describe(action: Action, { coordinator, record }: StatusDocument): Desc
     case "node-mode":
       return action.mode === "online"
         ? [
-            record?.modes[action.node ?? ""] === undefined ? `Fail back to ${action.node}` : `Bring ${action.node} online`,
+            record?.modes[action.node ?? ""] === undefined
+              ? `Fail back to ${action.node}`
+              : `Bring ${action.node} online`,
             "The node may run groups, and takes back those that prefer it.",
             commandLine`systole node online ${action.node}`,
           ]
         : [
-            record === undefined ? `Hand the groups of ${action.node} over` : `Put ${action.node} in ${action.mode}`,
-            record === undefined ? "The node hands its groups over to other nodes once." : "The node hands its groups over, and takes none until you bring it online.",
+            record === undefined
+              ? `Hand the groups of ${action.node} over`
+              : `Put ${action.node} in ${action.mode}`,
+            record === undefined
+              ? "The node hands its groups over to other nodes once."
+              : "The node hands its groups over, and takes none until you bring it online.",
             commandLine`systole node ${action.mode} ${action.node}`,
           ];
   }

@@ -1,4 +1,4 @@
-// The data of the page: the latest status and its age, and single requests to `systole web`.
+// The data of the web UI: the latest status and its age, and single requests to `systole web`.
 import type { StatusDocument } from "@systole/web/documents";
 import { useEffect, useState } from "preact/hooks";
 
@@ -24,7 +24,7 @@ export type Answer<Value> =
   | { readonly value: Value; readonly problem?: undefined; readonly isLoggedOut?: undefined }
   | { readonly value?: undefined; readonly problem: string; readonly isLoggedOut?: true };
 
-/** Browsers refuse a relative address when that of the page contains a password. */
+/** Browsers refuse a relative address when that of the web UI contains a password. */
 function addressOf(path: string): URL {
   return new URL(`api/${path}`, location.origin + location.pathname);
 }
@@ -121,9 +121,13 @@ export function useCluster(): Cluster {
       // The age grows while an answer is awaited.
       if (isAsking) return setKnown((before) => ({ ...before }));
       isAsking = true;
-      const { value: status, problem, isLoggedOut = false } = await ask<StatusDocument>("status", undefined, STATUS_MS);
+      const {
+        value: status,
+        problem,
+        isLoggedOut = false,
+      } = await ask<StatusDocument>("status", undefined, STATUS_MS);
       isAsking = false;
-      // The stream of events is silent after its node has died, and the page may have followed its address to another.
+      // The stream of events is silent after its node has died, and the web UI may have followed its address to another.
       const now = JSON.stringify([
         status?.node,
         status?.nodes.map(({ state }) => state),
@@ -132,7 +136,12 @@ export function useCluster(): Cluster {
       if (now !== shown) changes += 1;
       shown = now;
       // The wall clock also counts the time in which a phone or laptop sleeps.
-      setKnown((before) => ({ ...before, problem, isLoggedOut, ...(status && { status, atMs: Date.now() }) }));
+      setKnown((before) => ({
+        ...before,
+        problem,
+        isLoggedOut,
+        ...(status && { status, atMs: Date.now() }),
+      }));
     };
     const regularly = setInterval(() => void renew(), ASK_EVERY_MS);
     const endFollowing = followEvents(() => {

@@ -135,7 +135,7 @@ export function timeText(time: string | number): string {
 }
 
 /** `time` is shown as it is. */
-export function Timeline({ lines }: { lines: readonly Told[] }): VNode {
+export function EventLines({ lines }: { lines: readonly Told[] }): VNode {
   const [shown, more] = useFirst(lines, 40);
   return (
     <>
@@ -156,7 +156,7 @@ export function Timeline({ lines }: { lines: readonly Told[] }): VNode {
 
 export function Events({ events }: { events: readonly Told[] }): VNode {
   if (events.length === 0) return <p class="quiet">No events.</p>;
-  return <Timeline lines={events.map((event) => ({ ...event, time: timeText(event.time) }))} />;
+  return <EventLines lines={events.map((event) => ({ ...event, time: timeText(event.time) }))} />;
 }
 
 interface ChoiceProps {

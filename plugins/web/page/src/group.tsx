@@ -2,7 +2,7 @@
 import type { StatusDocument } from "@systole/web/documents";
 import type { VNode } from "preact";
 import { ActionButton } from "./actions.js";
-import { ReplicaState, Failover, Placement, Risks } from "./copies.js";
+import { ReplicaState, Failover, Placement, Risks } from "./replicas.js";
 import { Badge, counted, linkTo, Section, Table } from "./elements.js";
 import { Problems } from "./now.js";
 import {
@@ -16,7 +16,7 @@ import {
   type Group,
   type Node,
 } from "./states.js";
-import { Stories } from "./story.js";
+import { Timelines } from "./timeline.js";
 
 export function GroupView({ name, status }: { name: string; status: StatusDocument }): VNode {
   const group = groupsOf(status).find((one) => one.name === name);
@@ -29,12 +29,8 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
   return (
     <>
       <p class="lead">
-        <Badge
-          state={troubleOf(group) ?? [`served by ${group.servers.join(", ")}`, "good"]}
-        />{" "}
-        {group.replication !== undefined && !group.isDisabled && (
-          <Failover replication={group.replication} />
-        )}{" "}
+        <Badge state={troubleOf(group) ?? [`served by ${group.servers.join(", ")}`, "good"]} />{" "}
+        {group.replication !== undefined && !group.isDisabled && <Failover replication={group.replication} />}{" "}
         <Placement group={group} /> <Risks group={group} />
       </p>
       <GroupActions group={group} status={status} />
@@ -57,7 +53,8 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
                 </th>
                 <td>{owner ?? "–"}</td>
                 <td>
-                  <Badge state={group.isMonitored ? RUN_STATES[state] : ["not monitored", "warn"]} /> {failures > 0 && counted(failures, "failure")}
+                  <Badge state={group.isMonitored ? RUN_STATES[state] : ["not monitored", "warn"]} />{" "}
+                  {failures > 0 && counted(failures, "failure")}
                   <small>{reason}</small>
                 </td>
               </tr>
@@ -65,8 +62,8 @@ export function GroupView({ name, status }: { name: string; status: StatusDocume
           )}
         </Table>
       </Section>
-      <Section title="Latest change" aside={<a href={linkTo("story", name)}>Earlier changes</a>}>
-        <Stories name={name} />
+      <Section title="Latest change" aside={<a href={linkTo("timeline", name)}>Earlier changes</a>}>
+        <Timelines name={name} />
       </Section>
     </>
   );
@@ -114,7 +111,15 @@ function NodeRow({ node, group, status }: { node: Node; group: Group; status: St
         <small>{nodeState(node, status)[0]}</small>
       </th>
       <td>
-        {copy === undefined ? state === undefined ? "–" : <Badge state={state} /> : <ReplicaState copy={copy} />}
+        {copy === undefined ? (
+          state === undefined ? (
+            "–"
+          ) : (
+            <Badge state={state} />
+          )
+        ) : (
+          <ReplicaState copy={copy} />
+        )}
         {copy?.why !== undefined && <small>{copy.why}</small>}
         {failed !== undefined && (
           <small>
@@ -122,7 +127,13 @@ function NodeRow({ node, group, status }: { node: Node; group: Group; status: St
             {failed.reason !== undefined && `; the last: ${failed.reason}`}
           </small>
         )}
-        {wish === "move" && <small>{group.servers.includes(name) ? "moved here by an operator" : "preferred by an operator, but not running here"}</small>}
+        {wish === "move" && (
+          <small>
+            {group.servers.includes(name)
+              ? "moved here by an operator"
+              : "preferred by an operator, but not running here"}
+          </small>
+        )}
       </td>
       <td>
         <div class="row">

@@ -2,7 +2,7 @@
 import type { HistoryDocument, StatusDocument } from "@systole/web/documents";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { Placement, Replicas, Risks } from "./copies.js";
+import { Placement, Replicas, Risks } from "./replicas.js";
 import { Badge, durationText, linkTo, Section, timeText, useFirst } from "./elements.js";
 import { Legend, PERIODS, Strip } from "./history.js";
 import { alertsAbout, membersOf, troubleOf, type Group } from "./states.js";

@@ -14,12 +14,12 @@ import {
   useFirst,
 } from "./elements.js";
 import type { Tone } from "./states.js";
-import { Stories } from "./story.js";
+import { Timelines } from "./timeline.js";
 
 const RENEW_MS = 30_000;
 const NODE_COLOURS = 8;
-/** A failure is noticed, and a story ends, a little after the times of its mark. */
-const STORY_MARGIN_MS = 3000;
+/** A failure is noticed, and a timeline ends, a little after the times of its mark. */
+const TIMELINE_MARGIN_MS = 3000;
 
 export const PERIODS = new Map([
   ["1h", "hour"],
@@ -186,7 +186,8 @@ export function Happened({
       {more}
       {unanswered.length > 0 && (
         <p class="note warn">
-          This history lacks what {unanswered.map(({ node }) => node).join(", ")} saw, and may change when all nodes answer.
+          This history lacks what {unanswered.map(({ node }) => node).join(", ")} saw, and may change when all
+          nodes answer.
         </p>
       )}
     </Section>
@@ -207,7 +208,9 @@ export function MarkView({ name }: { name: string }): VNode {
   if (mark === undefined) return <p class="note quiet">The history of the last month has no such entry.</p>;
   const group = rest.join(" ") || mark.groups[0];
   const toMs = Math.max(mark.toMs, ...mark.changes.map((change) => change.toMs));
-  const previous = answer.value.marks.findLast((one) => one.toMs < mark.fromMs && one.groups.includes(group ?? ""));
+  const previous = answer.value.marks.findLast(
+    (one) => one.toMs < mark.fromMs && one.groups.includes(group ?? ""),
+  );
   return (
     <>
       <p class="lead">
@@ -215,9 +218,13 @@ export function MarkView({ name }: { name: string }): VNode {
       </p>
       {group !== undefined && (
         <Section title={`Timeline of ${group}`}>
-          <Stories
+          <Timelines
             name={group}
-            period={{ from: `${mark.fromMs - STORY_MARGIN_MS}`, to: `${toMs + STORY_MARGIN_MS}`, after: `${Math.round(previous?.toMs ?? 0)}` }}
+            period={{
+              from: `${mark.fromMs - TIMELINE_MARGIN_MS}`,
+              to: `${toMs + TIMELINE_MARGIN_MS}`,
+              after: `${Math.round(previous?.toMs ?? 0)}`,
+            }}
           />
         </Section>
       )}

@@ -9,7 +9,7 @@ import { membersOf, nodeState } from "./states.js";
 const RENEW_MS = 5000;
 /** The reasons that occur in a healthy cluster. */
 const DROPPED: Readonly<Record<string, string>> = {
-  stale: "from before a restart (harmless)",
+  stale: "out of date",
   duplicate: "received twice (normal with several links)",
 };
 
@@ -36,13 +36,16 @@ export function Links({ status }: { status: StatusDocument }): VNode {
 
 function Peers({ status, settings }: { status: StatusDocument; settings: Settings | undefined }): VNode {
   const { node: self, health, counters } = status;
-  const refused = Object.entries(counters.framesRefused).map(([reason, count]) => `${count} ${DROPPED[reason] ?? reason}`);
+  const refused = Object.entries(counters.framesRefused).map(
+    ([reason, count]) => `${count} ${DROPPED[reason] ?? reason}`,
+  );
   return (
     <Section title={`Peers, as ${self} sees them`}>
       {settings !== undefined && (
         <p class="quiet">
           Each node sends a heartbeat every {durationText(settings.keepaliveMs)}. It is late after{" "}
-          {durationText(settings.warnMs)}. A node that is unreachable for {durationText(settings.deadMs)} (deadtime) is offline.
+          {durationText(settings.warnMs)}. A node that is unreachable for {durationText(settings.deadMs)}{" "}
+          (deadtime) is offline.
         </p>
       )}
       <Table heads={["Peer", "Links", "Late heartbeats"]}>
@@ -107,8 +110,9 @@ function Quorums({ status, configured }: { status: StatusDocument; configured: r
   return (
     <>
       <p class="quiet">
-        In a network partition, a node asks these whether it may serve. A ping node only tests the node's own network, and has no vote.{" "}
-        {members.filter(({ state }) => state === "active").length} of {members.length} nodes are online.
+        In a network partition, a node asks these whether it may serve. A ping node only tests the node's own
+        network, and has no vote. {members.filter(({ state }) => state === "active").length} of{" "}
+        {members.length} nodes are online.
       </p>
       {isolation !== undefined && (
         <p>
@@ -153,7 +157,9 @@ function Devices(): VNode {
   if (answer?.value?.devices === undefined) return <Missing answer={answer} meanwhile="Asking the devices" />;
   const { devices, records } = answer.value;
   if (devices.length === 0)
-    return <p>None is configured, so an unreachable node is not switched off before its groups are taken over.</p>;
+    return (
+      <p>None is configured, so an unreachable node is not switched off before its groups are taken over.</p>
+    );
   const events = records.toReversed().map(({ atWallMs, node, by, ok, how }) => ({
     time: new Date(atWallMs).toISOString(),
     level: ok ? "info" : "error",

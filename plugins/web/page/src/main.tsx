@@ -1,4 +1,4 @@
-// The frame of the page of `systole web`: navigation, the summary of the cluster, and the view that the address names.
+// The frame of the web UI of `systole web`: navigation, the summary of the cluster, and the view that the address names.
 import type { Action, Settings, StatusDocument } from "@systole/web/documents";
 import { render, type VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -10,12 +10,12 @@ import { MarkView } from "./history.js";
 import { Links } from "./links.js";
 import { Now } from "./now.js";
 import type { State, Tone } from "./states.js";
-import { Story } from "./story.js";
+import { TimelineView } from "./timeline.js";
 import { WhatIf } from "./what-if.js";
 
 const VIEWS = new Map([
   ["", "Now"],
-  ["story", "Story"],
+  ["timeline", "Timeline"],
   ["links", "Links and quorum"],
   ["what-if", "What if"],
 ]);
@@ -66,7 +66,8 @@ function headlineOf({ status, problem, isLoggedOut }: Cluster): State {
   if (problem !== undefined) return ["The state is not known", "quiet"];
   if (status === undefined) return ["Asking the daemon …", "quiet"];
   const { summary, alerts } = status;
-  const problems = summary.state === "degraded" ? ` The cluster has ${counted(alerts.length, "problem")}.` : "";
+  const problems =
+    summary.state === "degraded" ? ` The cluster has ${counted(alerts.length, "problem")}.` : "";
   return [summary.text + problems, TONES[summary.state]];
 }
 
@@ -102,7 +103,9 @@ function App(): VNode {
           )}
         </div>
         {isLoggedOut && (
-          <p class="note warn">Your user name or password is no longer accepted. Reload the page to log in again.</p>
+          <p class="note warn">
+            Your user name or password is no longer accepted. Reload the page to log in again.
+          </p>
         )}
         {problem !== undefined && !isLoggedOut && (
           <p class="note warn">
@@ -112,7 +115,9 @@ function App(): VNode {
             Reason: <Words text={problem} />.
           </p>
         )}
-        {!isLoggedOut && (problem !== undefined || status?.isolation?.serves === false) && <OtherNodes settings={settings} />}
+        {!isLoggedOut && (problem !== undefined || status?.isolation?.serves === false) && (
+          <OtherNodes settings={settings} />
+        )}
         <div class={problem === undefined ? "" : "stale"}>
           {status !== undefined && <View {...route} status={status} />}
         </div>
@@ -144,13 +149,19 @@ function OtherNodes({ settings }: { settings: Settings | undefined }): VNode {
   const links = (settings?.peers ?? []).flatMap(({ name, address }) => {
     const named = name.includes(".") ? name : name + domain;
     const host = !isAddress ? named : address?.includes(":") === true ? `[${address}]` : address;
-    return host === undefined ? [] : { name, href: `${protocol}//${host}${port && `:${port}`}${pathname}${hash}` };
+    return host === undefined
+      ? []
+      : { name, href: `${protocol}//${host}${port && `:${port}`}${pathname}${hash}` };
   });
   return (
     <nav aria-label="Other nodes" class="others">
       <span>
         Other nodes may still serve.{" "}
-        {links.length > 0 ? "Open the web UI of one of them:" : <Words text="Run `systole status` on one of them." />}
+        {links.length > 0 ? (
+          "Open the web UI of one of them:"
+        ) : (
+          <Words text="Run `systole status` on one of them." />
+        )}
       </span>
       {links.map(({ name, href }) => (
         <a key={name} href={href}>
@@ -191,8 +202,8 @@ function View({ view, name, status }: Route & { status: StatusDocument }): VNode
       return <GroupView name={name} status={status} />;
     case "mark":
       return <MarkView name={name} />;
-    case "story":
-      return <Story name={name} status={status} />;
+    case "timeline":
+      return <TimelineView name={name} status={status} />;
     case "links":
       return <Links status={status} />;
     case "what-if":

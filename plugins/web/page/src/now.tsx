@@ -5,7 +5,16 @@ import { ActionButton } from "./actions.js";
 import { Badge, counted, durationText, linkTo, Section, useFirst, Words } from "./elements.js";
 import { Groups } from "./groups.js";
 import { colourOf, Happened, PERIODS, useHistory } from "./history.js";
-import { alertsAbout, groupsOf, isBanned, isCutOff, membersOf, nodeState, type Group, type Node } from "./states.js";
+import {
+  alertsAbout,
+  groupsOf,
+  isBanned,
+  isCutOff,
+  membersOf,
+  nodeState,
+  type Group,
+  type Node,
+} from "./states.js";
 import { Upkeep } from "./upkeep.js";
 
 type Alert = StatusDocument["alerts"][number];
@@ -91,7 +100,7 @@ function Problem({ alert, status }: { alert: Alert; status: StatusDocument }): V
           </p>
         )}
         <div class="row">
-          {named !== undefined && <a href={linkTo("story", named)}>What happened to {named}</a>}
+          {named !== undefined && <a href={linkTo("timeline", named)}>What happened to {named}</a>}
           {isAboutLinks(alert) && <a href="#/links">Links and quorum</a>}
           {group?.copies.some(({ state, failures = [] }) => state === "failed" || failures.length > 0) ===
             true && <ActionButton label="Clear failures" action={{ command: "cleanup", name: group.name }} />}
@@ -124,7 +133,10 @@ function NodeCard({
   const hasMode = record?.modes[name] !== undefined;
   const lacksOwn =
     status.coordinator === undefined &&
-    status.groups.some(({ key, home, owner, disabledBy }) => home === name && owner !== name && disabledBy === undefined && !isBanned(key, name, status));
+    status.groups.some(
+      ({ key, home, owner, disabledBy }) =>
+        home === name && owner !== name && disabledBy === undefined && !isBanned(key, name, status),
+    );
   const isAtHand = record === undefined ? isOwn : state === "active";
   const canReturn = hasMode || (isAtHand && lacksOwn && !isCutOff(status));
   const canLeave = isAtHand && !isCutOff(status) && !hasMode && (record !== undefined || count > 0);
@@ -137,18 +149,30 @@ function NodeCard({
             membersOf(status).map((one) => one.name),
           )}`}
         />
-        <a href={linkTo("story", name)}>
+        <a href={linkTo("timeline", name)}>
           <strong>{name}</strong>
         </a>
         <Badge state={nodeState(node, status)} />
-        <span class="quiet">{state === "active" ? counted(count, "group") : isCutOff(status) ? "may be serving" : "cannot take over"}</span>
+        <span class="quiet">
+          {state === "active"
+            ? counted(count, "group")
+            : isCutOff(status)
+              ? "may be serving"
+              : "cannot take over"}
+        </span>
       </div>
       <div class="row">
         {canLeave && (
-          <ActionButton label={record === undefined ? "Hand groups over" : "Put in standby"} action={{ command: "node-mode", mode: "standby", node: name }} />
+          <ActionButton
+            label={record === undefined ? "Hand groups over" : "Put in standby"}
+            action={{ command: "node-mode", mode: "standby", node: name }}
+          />
         )}
         {canReturn && (
-          <ActionButton label={hasMode ? "Bring online" : "Fail back"} action={{ command: "node-mode", mode: "online", node: name }} />
+          <ActionButton
+            label={hasMode ? "Bring online" : "Fail back"}
+            action={{ command: "node-mode", mode: "online", node: name }}
+          />
         )}
       </div>
     </li>

@@ -1,4 +1,4 @@
-// The states of groups and nodes as the page names them. A colour never stands without a word.
+// The states of groups and nodes as the web UI names them. A colour never stands without a word.
 import type { StatusDocument } from "@systole/web/documents";
 
 export type Copy = StatusDocument["groups"][number];
@@ -62,7 +62,7 @@ export function groupsOf({ groups, replication: all, forecast, summary }: Status
   });
 }
 
-/** The nodes that can run groups, in the same order on the page of every node. */
+/** The nodes that can run groups, in the same order on the web UI of every node. */
 export function membersOf({ nodes }: StatusDocument): readonly Node[] {
   return nodes
     .filter(({ kind }) => kind === "normal")
@@ -82,7 +82,8 @@ export const RUN_STATES: Readonly<Record<Copy["state"], State>> = {
 export function troubleOf({ isDisabled, isDown, isMonitored, isServed, servers }: Group): State | undefined {
   if (isDisabled && !isServed) return ["disabled", "quiet"];
   if (isDown) return ["down", "bad"];
-  if (!isMonitored) return [servers.length === 0 ? "not monitored" : `on ${servers.join(", ")}, not monitored`, "warn"];
+  if (!isMonitored)
+    return [servers.length === 0 ? "not monitored" : `on ${servers.join(", ")}, not monitored`, "warn"];
   return isServed ? undefined : ["not seen running", "warn"];
 }
 
@@ -114,7 +115,8 @@ export function stateOn(
 }
 
 export function nodeState({ name, state, reason, silentMs }: Node, status: StatusDocument): State {
-  if (name === status.node && isCutOff(status)) return [status.health?.cutOff === true ? "no link" : "no quorum", "bad"];
+  if (name === status.node && isCutOff(status))
+    return [status.health?.cutOff === true ? "no link" : "no quorum", "bad"];
   if (state === "dead" && reason === "stopped") return ["stopped", "warn"];
   if (state === "dead") return [isCutOff(status) ? "unreachable" : "offline", "bad"];
   if (state === "init") return ["unreachable", "warn"];

@@ -53,9 +53,7 @@ function Files({
   known: Known;
   status: StatusDocument;
 }): VNode {
-  const failing = status.alerts.flatMap(({ name, about }) =>
-    name === "files-not-copied" ? about : [],
-  );
+  const failing = status.alerts.flatMap(({ name, about }) => (name === "files-not-copied" ? about : []));
   if (failing.length > 0) return <span class="warn">not copied: {[...new Set(failing)].join(", ")}</span>;
   if (synced.length === 0) return <span class="quiet">not configured</span>;
   return (

@@ -12,7 +12,7 @@ import {
   Missing,
   Section,
   Table,
-  Timeline,
+  EventLines,
   useFirst,
   Words,
 } from "./elements.js";
@@ -104,9 +104,7 @@ export function WhatIf({ status }: { status: StatusDocument }): VNode {
       {run !== undefined && run.answer?.value === undefined && (
         <Missing answer={run.answer} meanwhile="Simulating" />
       )}
-      {run?.faults === faults && run.answer?.value !== undefined && (
-        <Result simulation={run.answer.value} />
-      )}
+      {run?.faults === faults && run.answer?.value !== undefined && <Result simulation={run.answer.value} />}
     </>
   );
 }
@@ -193,7 +191,9 @@ function Act({ act, before }: { act: Simulation["acts"][number]; before: Simulat
       <Table heads={["Group", "Before", "After", "Outage"]}>
         {shown.map(({ group, servedBy, unservedMs, twiceMs }) => (
           <tr key={group}>
-            <th scope="row" class="name">{group}</th>
+            <th scope="row" class="name">
+              {group}
+            </th>
             <td>{before.find((one) => one.group === group)?.servedBy.join(", ") || "no node"}</td>
             <td>{servedBy.join(", ") || <Badge state={["no node", "bad"]} />}</td>
             <td>
@@ -206,7 +206,7 @@ function Act({ act, before }: { act: Simulation["acts"][number]; before: Simulat
       {more}
       <details>
         <summary>Step by step</summary>
-        <Timeline lines={told} />
+        <EventLines lines={told} />
       </details>
     </Section>
   );

@@ -25,7 +25,7 @@ it.each([
   [5_100_280, "the disk of a worker is too full to note that its update has stopped"],
 ])("seed %i: %s", async (seed) => expect((await Life.live(planOf(seed))).complaint).toBeUndefined());
 
-it("serves the page on a node that returns while it is enabled", async () => {
+it("serves the web UI on a node that returns while it is enabled", async () => {
   const fault = { kind: "power", step: 132, forMs: 8000 } as const;
   const { complaint, cluster } = await Life.live({
     seed: 54_271_511,

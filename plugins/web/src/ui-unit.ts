@@ -1,4 +1,4 @@
-// Runs systole-web.service as the key `web` says. All that it writes is below /run, so after a boot the daemon starts the page again.
+// Runs systole-web.service as the key `web` says. All that it writes is below /run, so after a boot the daemon starts the web UI again.
 //
 // The unit has no privileges. Its web.yml, with the key and the hashes, is in a folder that everybody may read, inside one that only root may enter.
 // systemd mounts the inner folder for this unit alone, which so gets a new certificate or password without a restart.
@@ -26,7 +26,7 @@ const SYSTEMCTL_MS = 60_000;
 /** `missing`: there is no systemd, or it lacks the unit. `foreign`: somebody else has started or enabled it. */
 export type UnitState = "missing" | "foreign" | "free" | "ours";
 
-export class PageUnit {
+export class UiUnit {
   private readonly outer: string;
   private readonly webYml: string;
 
@@ -88,7 +88,7 @@ SupplementaryGroups=${groups.join(" ")}
     if (isChanged || starts) await this.systemctl(isChanged ? "restart" : "start", "--no-block");
   }
 
-  /** Stops the page and deletes its files, unless somebody else has set it up. */
+  /** Stops the web UI and deletes its files, unless somebody else has set it up. */
   async remove(): Promise<void> {
     if (this.isOurs()) {
       await this.systemctl("stop");

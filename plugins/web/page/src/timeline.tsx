@@ -1,6 +1,6 @@
-// The view "Story": the events of all nodes, or the chains of causes and effects for one group or node.
+// The view "Timeline": the events of all nodes, or the chains of causes and effects for one group or node.
 import { commandLine } from "@systole/core/command-lines";
-import type { EventList, StatusDocument, StoryList } from "@systole/web/documents";
+import type { EventList, StatusDocument, TimelineList } from "@systole/web/documents";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { ANSWER_MS, useAnswer } from "./cluster.js";
@@ -13,7 +13,7 @@ import {
   linkTo,
   Missing,
   Section,
-  Timeline,
+  EventLines,
   timeText,
   useFirst,
 } from "./elements.js";
@@ -28,7 +28,7 @@ const PERIODS = [
   ["30d", "Last 30 days"],
 ] as const;
 
-export function Story({ name, status }: { name: string; status: StatusDocument }): VNode {
+export function TimelineView({ name, status }: { name: string; status: StatusDocument }): VNode {
   const [since, setSince] = useState("1d");
   const groups = groupsOf(status).map((group) => group.name);
   const options = [
@@ -43,7 +43,7 @@ export function Story({ name, status }: { name: string; status: StatusDocument }
           label="Node or group"
           value={name}
           options={options}
-          chosen={(one) => location.assign(linkTo("story", one))}
+          chosen={(one) => location.assign(linkTo("timeline", one))}
         />
         <Choice label="Period" value={since} options={PERIODS} chosen={setSince} />
       </div>
@@ -51,17 +51,17 @@ export function Story({ name, status }: { name: string; status: StatusDocument }
         title={name === "" ? "Events, the latest first" : `Changes of ${name}, the latest first`}
         aside={groups.includes(name) && <a href={linkTo("group", name)}>State and actions</a>}
       >
-        {name === "" ? <AllEvents since={since} /> : <Stories name={name} period={{ since }} />}
+        {name === "" ? <AllEvents since={since} /> : <Timelines name={name} period={{ since }} />}
         <Command line={commandLine`systole ${name === "" ? "events" : ["explain", name]} --since ${since}`} />
       </Section>
     </>
   );
 }
 
-function Sources({ seenBy, missing }: Pick<StoryList, "seenBy" | "missing">): VNode {
+function Sources({ seenBy, missing }: Pick<TimelineList, "seenBy" | "missing">): VNode {
   return (
     <>
-      <p class="quiet">From the journals of {seenBy.join(", ")}.</p>
+      <p class="quiet">From the event logs of {seenBy.join(", ")}.</p>
       {missing.map((text) => (
         <p key={text} class="note quiet">
           {text}
@@ -83,34 +83,36 @@ function AllEvents({ since }: { since: string }): VNode {
 }
 
 /** Without `period`, only the latest chain of events. */
-export function Stories({
+export function Timelines({
   name,
   period,
 }: {
   name: string;
   period?: Readonly<Record<string, string>>;
 }): VNode {
-  const answer = useAnswer<StoryList>(
-    `story?${new URLSearchParams({ name, ...period })}`,
+  const answer = useAnswer<TimelineList>(
+    `timeline?${new URLSearchParams({ name, ...period })}`,
     RENEW_MS,
     ANSWER_MS,
   );
-  const stories = answer?.value?.stories ?? [];
+  const timelines = answer?.value?.timelines ?? [];
   // A mark is told from its beginning, and states its gap itself.
   const isMark = period?.["to"] !== undefined;
-  const [shown, more] = useFirst(isMark ? stories : stories.toReversed(), 5);
+  const [shown, more] = useFirst(isMark ? timelines : timelines.toReversed(), 5);
   if (answer?.value === undefined) return <Missing answer={answer} meanwhile="Asking all nodes" />;
   return (
     <>
       <Sources {...answer.value} />
-      {shown.length === 0 && <p>The journals have no change in this period, or do not reach back so far.</p>}
+      {shown.length === 0 && (
+        <p>The event logs have no change in this period, or do not reach back so far.</p>
+      )}
       {shown.map(({ beganMs, unservedMs, steps, leftOut }, index) => (
         <article key={index}>
           <h3>
             {timeText(beganMs)}{" "}
             {!isMark && unservedMs > 0 && <Badge state={[`outage of ${durationText(unservedMs)}`, "warn"]} />}
           </h3>
-          <Timeline
+          <EventLines
             lines={steps.map((step) => ({
               ...step,
               time: `+${((Date.parse(step.time) - beganMs) / 1000).toFixed(2)} s`,

@@ -1,4 +1,4 @@
-// The questions that `systole web` puts to the service `page` of its daemon, their answers, and the actions that the page offers.
+// The questions that `systole web` puts to the service `page` of its daemon, their answers, and the actions that the web UI offers.
 import * as v from "valibot";
 import type { PlanStep } from "@systole/daemon/internal";
 import { ControlRequest, type RoutineOperation } from "@systole/daemon/internal/host";
@@ -16,7 +16,7 @@ export const Action = v.pipe(
   ControlRequest,
   v.check(
     (request) => OFFERED.some((command) => command === request.command),
-    "the page does not offer this command",
+    "the web UI does not offer this command",
   ),
   v.transform((request) => request as Action),
 );
@@ -27,12 +27,12 @@ export const Faults = v.object({
   steps: v.pipe(v.array(Fault), v.minLength(1), v.maxLength(SIMULATE_LIMITS.steps)),
 });
 
-export const PageQuestion = v.variant("kind", [
+export const UiQuestion = v.variant("kind", [
   v.object({ kind: v.picklist(["settings", "upkeep"]) }),
   v.object({ kind: v.literal("plan"), action: Action }),
   v.object({ kind: v.literal("what-if"), ...Faults.entries }),
 ]);
-export type PageQuestion = v.InferOutput<typeof PageQuestion>;
+export type UiQuestion = v.InferOutput<typeof UiQuestion>;
 
 /** Parts of the running configuration. None of them is secret. */
 export interface Settings {

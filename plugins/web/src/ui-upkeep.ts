@@ -1,4 +1,4 @@
-// What the page shows of the upkeep of the cluster, as far as only the daemon may know it: the findings of `systole doctor`, copied files, planned drills.
+// What the web UI shows of the upkeep of the cluster, as far as only the daemon may know it: the findings of `systole doctor`, copied files, planned drills.
 import * as v from "valibot";
 import {
   definedFields,
@@ -9,7 +9,7 @@ import {
   wallMsOf,
 } from "@systole/daemon/internal/host";
 import { type DaemonContext, MAX_BODY_BYTES, runSystole } from "@systole/daemon/internal";
-import type { Upkeep } from "./page-questions.js";
+import type { Upkeep } from "./ui-questions.js";
 
 /** An examination runs agents as root on every node, so readers cannot cause more than this. */
 const EXAMINE_EVERY_MS = 10 * 60_000;

@@ -1,4 +1,4 @@
-// The requests of the page below /api: stories, plans, simulations, and actions, which only operators may send.
+// The requests of the web UI below /api: timelines, plans, simulations, and actions, which only operators may send.
 import type { IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
 import { errorText } from "@systole/core/errors";
@@ -7,18 +7,18 @@ import { askOperating, askReading, type Machine } from "@systole/daemon/internal
 import { type FenceDocument, offered, parseMoment } from "@systole/daemon/internal";
 import { History, type HistoryDocument } from "@systole/history/port";
 import type { ClusterWatch } from "./cluster-watch.js";
-import { Action, Faults, SIMULATION_MS } from "./page-questions.js";
-import { Journals, Period, StoryQuestion } from "./page-stories.js";
+import { Action, Faults, SIMULATION_MS } from "./ui-questions.js";
+import { Journals, Period, TimelineQuestion } from "./ui-timelines.js";
 
 const MAX_BODY_BYTES = 16_384;
 // The daemon has few connections, and health checks need some of them.
-/** @limit Web server: Requests of the page that are under way. */
+/** @limit Web server: Requests of the web UI that are under way. */
 const MAX_UNDER_WAY = 8;
 const ACTION_MS = 150_000;
 const ANSWER_MS = 5000;
 
 const NO_OPERATORS =
-  "This page is read-only. Run the command, or allow actions with `systole web enable --actions`.";
+  "This web UI is read-only. Run the command, or allow actions with `systole web enable --actions`.";
 const NO_SOCKET =
   "The daemon accepts no actions from `systole web`. Name a group of this program's user as `security.operators` in systole.yaml.";
 
@@ -34,7 +34,7 @@ export interface Fencing {
   readonly records: Extract<FenceDocument, { kind: "history" }>["records"];
 }
 
-export interface PageApiInit {
+export interface UiApiInit {
   readonly watch: ClusterWatch;
   readonly runDirectory: string;
   /** Aborts when the server ends. */
@@ -60,13 +60,13 @@ class Refusal extends Error {
   }
 }
 
-export class PageApi {
+export class UiApi {
   readonly #routes: ReadonlyMap<string, Route>;
   #underWay = 0;
 
   constructor(
     private readonly machine: Machine,
-    private readonly init: PageApiInit,
+    private readonly init: UiApiInit,
   ) {
     const { watch, runDirectory, signal } = init;
     const journals = new Journals(machine, runDirectory, signal);
@@ -78,7 +78,7 @@ export class PageApi {
       ["/api/upkeep", get(() => watch.ask({ kind: "upkeep" }, ANSWER_MS))],
       ["/api/served", get((input) => this.#served(valid(Period, input).since))],
       ["/api/fencing", get(() => this.#fencing())],
-      ["/api/story", get((input) => journals.stories(valid(StoryQuestion, input)))],
+      ["/api/timeline", get((input) => journals.timelines(valid(TimelineQuestion, input)))],
       ["/api/history", get((input) => journals.events(valid(Period, input)))],
       ["/api/plan", post((input) => watch.ask({ kind: "plan", action: valid(Action, input) }, ANSWER_MS))],
       [
@@ -89,7 +89,7 @@ export class PageApi {
     ]);
   }
 
-  /** Undefined: the path is not one of the page. */
+  /** Undefined: the path is not one of the web UI. */
   methodOf(path: string): Route["method"] | undefined {
     return this.#routes.get(path)?.method;
   }
@@ -103,7 +103,10 @@ export class PageApi {
     this.#underWay += 1;
     try {
       if (this.#underWay > MAX_UNDER_WAY)
-        throw new Refusal(503, `${MAX_UNDER_WAY} requests of pages are under way; try again in a moment`);
+        throw new Refusal(
+          503,
+          `${MAX_UNDER_WAY} requests of the web UI are under way; try again in a moment`,
+        );
       if (isFromOtherSite(request))
         throw new Refusal(403, "pages of other sites may not send requests to this server");
       const input = request.method === "POST" ? await bodyOf(request) : Object.fromEntries(url.searchParams);

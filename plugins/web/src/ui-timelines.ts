@@ -1,4 +1,4 @@
-// Events and explanations of all nodes, as the sentences that the page shows.
+// Events and explanations of all nodes, as the sentences that the web UI shows.
 import { resolve } from "node:path";
 import { Mutex } from "@systole/core/ports";
 import * as v from "valibot";
@@ -16,9 +16,9 @@ import type { ExplainDocument } from "@systole/explain/port";
 
 const EXPLAIN_MS = 60_000;
 const MAX_EXPLANATION_BYTES = 64 * 1024 * 1024;
-/** @limit Web server: Events that the page shows. It names the command that shows more. */
+/** @limit Web server: Events that the web UI shows. It names the command that shows more. */
 const MAX_EVENTS = 500;
-const MAX_STORIES = 50;
+const MAX_TIMELINES = 50;
 /** A step that is this much older than a mark belongs to an earlier one. */
 const CAUSE_MS = 15_000;
 const ACTS = /^(resource\.|group\.claimed)/;
@@ -31,7 +31,7 @@ const Moment = v.pipe(
   v.transform((ms) => new Date(Number(ms)).toISOString()),
 );
 export const Period = v.object({ since: Since });
-export const StoryQuestion = v.object({
+export const TimelineQuestion = v.object({
   name: v.pipe(v.string(), v.minLength(1), v.maxLength(1024)),
   since: v.optional(Since),
   from: v.optional(Moment),
@@ -56,8 +56,8 @@ export interface EventList extends Sources {
   readonly events: readonly Told[];
 }
 
-export interface StoryList extends Sources {
-  readonly stories: readonly {
+export interface TimelineList extends Sources {
+  readonly timelines: readonly {
     readonly beganMs: number;
     readonly unservedMs: number;
     readonly steps: readonly Told[];
@@ -96,7 +96,13 @@ export class Journals {
   }
 
   /** Runs `systole explain` as a process, because its search for causes would delay the health checks. */
-  async stories({ name, since, from = since, to, after }: v.InferOutput<typeof StoryQuestion>): Promise<StoryList> {
+  async timelines({
+    name,
+    since,
+    from = since,
+    to,
+    after,
+  }: v.InferOutput<typeof TimelineQuestion>): Promise<TimelineList> {
     const period = [
       ...(from === undefined ? [] : [`--since=${from}`]),
       ...(to === undefined ? [] : [`--at=${to}`]),
@@ -108,36 +114,44 @@ export class Journals {
     );
     if (exitCode !== 0)
       throw new Error(
-        stderr.trim() || "the journals were not read in time; run `systole explain` in a terminal",
+        stderr.trim() || "the event logs were not read in time; run `systole explain` in a terminal",
       );
     const found = document as ExplainDocument;
     const wanted =
-      to === undefined ? found.stories : storiesOfMark(found.stories, Date.parse(from ?? "") || 0, Date.parse(after ?? "") || 0);
-    const stories = wanted.slice(-MAX_STORIES).map(({ began, unserved, steps, leftOut = 0 }) => ({
+      to === undefined
+        ? found.stories
+        : timelinesOfMark(found.stories, Date.parse(from ?? "") || 0, Date.parse(after ?? "") || 0);
+    const timelines = wanted.slice(-MAX_TIMELINES).map(({ began, unserved, steps, leftOut = 0 }) => ({
       beganMs: Date.parse(began),
       unservedMs: Math.max(0, ...unserved.map(({ ms }) => ms)),
       steps: steps.map(shownEventOf),
       leftOut,
     }));
-    const leftOut = (found.storiesLeftOut ?? 0) + wanted.length - stories.length;
-    return { seenBy: found.seenBy, missing: gapsOf(found, leftOut), stories };
+    const leftOut = (found.storiesLeftOut ?? 0) + wanted.length - timelines.length;
+    return { seenBy: found.seenBy, missing: gapsOf(found, leftOut), timelines };
   }
 }
 
 /** In the order in which they began. Those in which nodes only watch are left out, unless the journals have no others. `afterMs`: the end of the previous mark. */
-export function storiesOfMark(all: ExplainDocument["stories"], fromMs: number, afterMs = 0): ExplainDocument["stories"] {
+export function timelinesOfMark(
+  all: ExplainDocument["stories"],
+  fromMs: number,
+  afterMs = 0,
+): ExplainDocument["stories"] {
   const isOfPrevious = ({ began, steps }: (typeof all)[number]): boolean =>
     Date.parse(began) < afterMs &&
     !steps.some(({ name, time }) => name === "group.claimed" && Date.parse(time) > afterMs);
-  const stories = all
-    .filter((story) => !isOfPrevious(story))
-    .map((story) => {
-      const steps = story.steps.filter(({ time }) => Date.parse(time) >= Math.max(afterMs, fromMs - CAUSE_MS));
-      return { ...story, steps, began: steps[0]?.time ?? story.began };
+  const timelines = all
+    .filter((timeline) => !isOfPrevious(timeline))
+    .map((timeline) => {
+      const steps = timeline.steps.filter(
+        ({ time }) => Date.parse(time) >= Math.max(afterMs, fromMs - CAUSE_MS),
+      );
+      return { ...timeline, steps, began: steps[0]?.time ?? timeline.began };
     })
     .toSorted((one, other) => Date.parse(one.began) - Date.parse(other.began));
-  const acts = stories.filter(({ steps }) => steps.some(({ name }) => ACTS.test(name)));
-  return acts.length > 0 ? acts : stories;
+  const acts = timelines.filter(({ steps }) => steps.some(({ name }) => ACTS.test(name)));
+  return acts.length > 0 ? acts : timelines;
 }
 
 function gapsOf(

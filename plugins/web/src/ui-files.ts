@@ -1,4 +1,4 @@
-// The files of the page for browsers. The browser loads them as they are, so nothing has to be built where Systole is installed.
+// The files of the web UI for browsers. The browser loads them as they are, so nothing has to be built where Systole is installed.
 import { createHash } from "node:crypto";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
@@ -11,7 +11,7 @@ const installed = (name: string): string => createRequire(import.meta.url).resol
 const MODULES = [
   "actions",
   "cluster",
-  "copies",
+  "replicas",
   "elements",
   "group",
   "groups",
@@ -20,7 +20,7 @@ const MODULES = [
   "main",
   "now",
   "states",
-  "story",
+  "timeline",
   "upkeep",
   "what-if",
 ];
@@ -35,12 +35,12 @@ const FILES: Readonly<Record<string, readonly [type: string, place: () => string
   "/page/preact-jsx.js": [SCRIPT, () => installed("preact/jsx-runtime")],
 };
 
-export interface PageFile {
+export interface UiFile {
   readonly type: string;
   readonly body: string;
 }
 
-export function pageFile(files: Files, path: string): PageFile | undefined {
+export function uiFile(files: Files, path: string): UiFile | undefined {
   const [type, place] = FILES[path] ?? [];
   if (type === undefined || place === undefined) return undefined;
   return {
@@ -50,7 +50,7 @@ export function pageFile(files: Files, path: string): PageFile | undefined {
 }
 
 /** The start page, and a Content-Security-Policy that allows only its own scripts. */
-export function startPage(files: Files): PageFile & { readonly policy: string } {
+export function startPage(files: Files): UiFile & { readonly policy: string } {
   const body = files.blocking.text(own("index.html"));
   const [, importMap = ""] = /<script type="importmap">([^]*?)<\/script>/.exec(body) ?? [];
   const hash = createHash("sha256").update(importMap).digest("base64");

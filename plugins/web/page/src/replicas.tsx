@@ -26,7 +26,12 @@ export function ReplicaState({ copy }: { copy: Replica }): VNode {
   ];
   return (
     <>
-      <Badge state={[state === "unknown" ? "unreachable" : state === "following" ? "streaming" : state, TONES[state] ?? "warn"]} />{" "}
+      <Badge
+        state={[
+          state === "unknown" ? "unreachable" : state === "following" ? "streaming" : state,
+          TONES[state] ?? "warn",
+        ]}
+      />{" "}
       {progress !== undefined && <progress value={progress} aria-label="Progress" />}{" "}
       <span class="quiet">{details.join(", ")}</span>
     </>

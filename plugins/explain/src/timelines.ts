@@ -1,4 +1,4 @@
-// Groups the entries of a journal into stories: an event without a known cause, and all its consequences for a group or a node. Reads entry by
+// Groups the entries of a journal into timelines: an event without a known cause, and all its consequences for a group or a node. Reads entry by
 // entry, and keeps only those that the answer needs.
 import { typed } from "@systole/core/events";
 import { type Change } from "@systole/core/spans";
@@ -16,10 +16,10 @@ export interface Step {
   readonly cause: number | undefined;
 }
 
-export interface Story {
+export interface Timeline {
   /** In the order of time, the first cause first. */
   readonly steps: readonly Step[];
-  /** The number of steps left out of the middle of a long story. */
+  /** The number of steps left out of the middle of a long timeline. */
   readonly leftOut: number;
   readonly beganMs: number;
   readonly endedMs: number;
@@ -29,9 +29,9 @@ export interface Story {
   readonly seenBy: string | undefined;
 }
 
-/** Steps that are kept of one story. A longer one keeps its first and last half of them. */
-const STORY_STEPS = 1000;
-/** Steps of all stories together. Beyond that, the oldest stories are left out. */
+/** Steps that are kept of one timeline. A longer one keeps its first and last half of them. */
+const TIMELINE_STEPS = 1000;
+/** Steps of all timelines together. Beyond that, the oldest timelines are left out. */
 const ALL_STEPS = 20_000;
 /** Within this time other nodes hear what a node has done. */
 const ECHO_MS = 2000;
@@ -52,7 +52,7 @@ function concerns(entry: JournalEntry, subject: Subject): boolean {
   return node === subject.name && /^(self|isolation|daemon)\./.test(name) && name !== "daemon.starting";
 }
 
-/** Whether an entry belongs into the story. That of a group leaves out entries about other groups. */
+/** Whether an entry belongs into the timeline. That of a group leaves out entries about other groups. */
 function isPart(entry: JournalEntry, subject: Subject): boolean {
   return subject.kind === "node" || entry.fields["group"] === undefined || isOf(entry, subject.key);
 }
@@ -73,8 +73,8 @@ interface KeptStep extends Placed {
   readonly causeAt: number | undefined;
 }
 
-/** A story that may still grow. */
-class OpenStory {
+/** A timeline that may still grow. */
+class OpenTimeline {
   steps: KeptStep[] = [];
   leftOut = 0;
   readonly returns: Return[] = [];
@@ -100,9 +100,9 @@ class OpenStory {
     this.endedMs = Math.max(this.endedMs, step.wallMs);
     this.steps.push(step);
     // Removing many steps at a time is cheaper than one by one.
-    const over = this.steps.length - STORY_STEPS;
-    if (over < STORY_STEPS / 2) return;
-    this.steps.splice(STORY_STEPS / 2, over);
+    const over = this.steps.length - TIMELINE_STEPS;
+    if (over < TIMELINE_STEPS / 2) return;
+    this.steps.splice(TIMELINE_STEPS / 2, over);
     this.leftOut += over;
   }
 
@@ -118,7 +118,7 @@ class OpenStory {
     );
   }
 
-  finished(changeOf: (seen: Return) => Change | undefined): Story {
+  finished(changeOf: (seen: Return) => Change | undefined): Timeline {
     const gaps = [...new Set(this.returns.flatMap((one) => changeOf(one) ?? []))];
     const unserved = gaps.flatMap(({ group, unservedMs: ms }) => (ms > 0 ? [{ group, ms }] : []));
     const seenBy = unserved.length > 0 ? this.returns[0]?.node : undefined;
@@ -130,27 +130,27 @@ class OpenStory {
 }
 
 interface Item extends Placed {
-  readonly story: OpenStory;
+  readonly timeline: OpenTimeline;
   /** `at` of the entry itself if it is shown, else of the nearest cause that is. */
   readonly shownAt: number | undefined;
 }
 
-interface FoundStories {
+interface FoundTimelines {
   /** In the order in which they ended. */
-  readonly stories: readonly Story[];
-  /** The number of older stories that are left out. */
+  readonly timelines: readonly Timeline[];
+  /** The number of older timelines that are left out. */
   readonly leftOut: number;
 }
 
-export class Stories {
+export class Timelines {
   private readonly recent = new RecentCauses<Item>();
   private readonly spans = new ReplayedSpans();
-  private readonly open = new Set<OpenStory>();
-  private ended: OpenStory[] = [];
+  private readonly open = new Set<OpenTimeline>();
+  private ended: OpenTimeline[] = [];
   private leftOut = 0;
   private count = 0;
 
-  /** `sinceMs`: return every story that ended since then; absent: only the last one. */
+  /** `sinceMs`: return every timeline that ended since then; absent: only the last one. */
   constructor(
     private readonly subject: Subject,
     private readonly sinceMs: number | undefined,
@@ -172,59 +172,60 @@ export class Stories {
     const concerned = concerns(entry, this.subject);
     const mayBeCause = CAUSES.has(entry.name);
     if (cause === undefined && !concerned && !mayBeCause) return;
-    const story = cause?.story ?? new OpenStory();
-    story.lastAt = at;
-    story.concerned ||= concerned;
+    const timeline = cause?.timeline ?? new OpenTimeline();
+    timeline.lastAt = at;
+    timeline.concerned ||= concerned;
     let shownAt = cause?.shownAt;
     if (isPart(entry, this.subject)) {
-      if (story.returns.length < STORY_STEPS) story.returns.push(...returns);
+      if (timeline.returns.length < TIMELINE_STEPS) timeline.returns.push(...returns);
       const isBystander =
         entry.name === "group.seen" &&
         cause !== undefined &&
         entry.fields["owner"] !== entry.node &&
-        !story.steps.some((step) => step.entry.node === entry.node);
+        !timeline.steps.some((step) => step.entry.node === entry.node);
       if (!isBystander && isShown(entry, cause?.entry)) {
-        story.add({ entry, at, wallMs, causeAt: shownAt });
+        timeline.add({ entry, at, wallMs, causeAt: shownAt });
         shownAt = at;
       }
     }
-    if (mayBeCause) this.recent.add({ entry, at, wallMs, story, shownAt });
-    if (cause === undefined && mayBeCause) this.open.add(story);
-    else if (cause === undefined) this.end(story);
+    if (mayBeCause) this.recent.add({ entry, at, wallMs, timeline, shownAt });
+    if (cause === undefined && mayBeCause) this.open.add(timeline);
+    else if (cause === undefined) this.end(timeline);
   }
 
-  found(): FoundStories {
-    for (const story of this.open) this.end(story);
+  found(): FoundTimelines {
+    for (const timeline of this.open) this.end(timeline);
     this.keepWanted();
-    const stories = this.sinceMs === undefined ? lastOf(this.ended) : this.ended;
+    const timelines = this.sinceMs === undefined ? lastOf(this.ended) : this.ended;
     const changeOf = this.spans.finish();
-    return { stories: stories.map((story) => story.finished(changeOf)), leftOut: this.leftOut };
+    return { timelines: timelines.map((timeline) => timeline.finished(changeOf)), leftOut: this.leftOut };
   }
 
-  /** Ends stories whose last entry is too old to cause anything. */
+  /** Ends timelines whose last entry is too old to cause anything. */
   private forget(at: number): void {
     this.recent.forget(at);
-    for (const story of this.open) {
-      if (story.lastAt >= at - REACH) continue;
-      this.open.delete(story);
-      this.end(story);
+    for (const timeline of this.open) {
+      if (timeline.lastAt >= at - REACH) continue;
+      this.open.delete(timeline);
+      this.end(timeline);
     }
     this.keepWanted();
   }
 
-  private end(story: OpenStory): void {
+  private end(timeline: OpenTimeline): void {
     const { sinceMs = Number.NEGATIVE_INFINITY } = this;
-    if (story.concerned && story.steps.length > 0 && story.endedMs >= sinceMs) this.ended.push(story);
+    if (timeline.concerned && timeline.steps.length > 0 && timeline.endedMs >= sinceMs)
+      this.ended.push(timeline);
   }
 
-  /** Keeps only those ended stories that the answer may need. */
+  /** Keeps only those ended timelines that the answer may need. */
   private keepWanted(): void {
     this.ended = this.ended.toSorted((one, other) => one.endedMs - other.endedMs);
     if (this.sinceMs === undefined) this.ended = candidates(this.ended);
-    let steps = this.ended.reduce((sum, story) => sum + story.steps.length, 0);
-    const first = this.ended.findIndex((story) => {
+    let steps = this.ended.reduce((sum, timeline) => sum + timeline.steps.length, 0);
+    const first = this.ended.findIndex((timeline) => {
       if (steps <= ALL_STEPS) return true;
-      steps -= story.steps.length;
+      steps -= timeline.steps.length;
       return false;
     });
     if (first <= 0) return;
@@ -233,30 +234,30 @@ export class Stories {
   }
 }
 
-/** The stories among which `lastOf` may choose, whatever entries follow. */
-function candidates(stories: readonly OpenStory[]): OpenStory[] {
-  const last = [stories.findLast(({ moves }) => moves), ...lastActs(stories), stories.at(-1)];
-  return stories.filter((story) => last.includes(story));
+/** The timelines among which `lastOf` may choose, whatever entries follow. */
+function candidates(timelines: readonly OpenTimeline[]): OpenTimeline[] {
+  const last = [timelines.findLast(({ moves }) => moves), ...lastActs(timelines), timelines.at(-1)];
+  return timelines.filter((timeline) => last.includes(timeline));
 }
 
-/** Of each node, the last story that began there with starts or stops, or with the death of its daemon. */
-function lastActs(stories: readonly OpenStory[]): readonly OpenStory[] {
-  const telling = stories.filter(({ acts, tellsDeath }) => acts || tellsDeath);
-  return [...new Map(telling.map((story) => [story.node, story])).values()];
+/** Of each node, the last timeline that began there with starts or stops, or with the death of its daemon. */
+function lastActs(timelines: readonly OpenTimeline[]): readonly OpenTimeline[] {
+  const telling = timelines.filter(({ acts, tellsDeath }) => acts || tellsDeath);
+  return [...new Map(telling.map((timeline) => [timeline.node, timeline])).values()];
 }
 
-/** Chooses the last story, with what other nodes did meanwhile. One with starts or stops comes before one that only shows how other nodes saw them at the same time. */
-function lastOf(stories: readonly OpenStory[]): readonly OpenStory[] {
-  const last = stories.findLast(({ moves }) => moves);
-  const done = stories.findLast(({ acts }) => acts);
+/** Chooses the last timeline, with what other nodes did meanwhile. One with starts or stops comes before one that only shows how other nodes saw them at the same time. */
+function lastOf(timelines: readonly OpenTimeline[]): readonly OpenTimeline[] {
+  const last = timelines.findLast(({ moves }) => moves);
+  const done = timelines.findLast(({ acts }) => acts);
   const main =
     last !== undefined &&
     done !== undefined &&
     done.endedMs + (done.node === last.node ? 0 : ECHO_MS) >= last.beganMs
       ? done
-      : (last ?? stories.at(-1));
+      : (last ?? timelines.at(-1));
   if (main === undefined) return [];
-  const meanwhile = lastActs(stories).filter(
+  const meanwhile = lastActs(timelines).filter(
     ({ node, endedMs }) => node !== main.node && endedMs >= main.faultMs,
   );
   return [...meanwhile, main].toSorted((one, other) => one.beganMs - other.beganMs);

@@ -1,17 +1,17 @@
-// Tests which stories a mark of the history opens.
+// Tests which timelines a mark of the history opens.
 import { expect, it } from "vitest";
-import { storiesOfMark } from "./page-stories.js";
+import { timelinesOfMark } from "./ui-timelines.js";
 
-/** Each story maps seconds to the names of its steps. The mark begins at 100 s, and the one before it has ended at 95 s. */
-function shown(...stories: Record<number, string>[]): string[][] {
-  const all = stories.map((story) => ({
-    began: new Date(1000 * Number(Object.keys(story)[0])).toISOString(),
-    steps: Object.entries(story).map(([at, name]) => ({
+/** Each timeline maps seconds to the names of its steps. The mark begins at 100 s, and the one before it has ended at 95 s. */
+function shown(...timelines: Record<number, string>[]): string[][] {
+  const all = timelines.map((timeline) => ({
+    began: new Date(1000 * Number(Object.keys(timeline)[0])).toISOString(),
+    steps: Object.entries(timeline).map(([at, name]) => ({
       name,
       time: new Date(1000 * Number(at)).toISOString(),
     })),
   }));
-  return storiesOfMark(all as never, 100_000, 95_000).map(({ steps }) => steps.map(({ name }) => name));
+  return timelinesOfMark(all as never, 100_000, 95_000).map(({ steps }) => steps.map(({ name }) => name));
 }
 
 it("tells what nodes have done in its order, without the causes of earlier marks", () => {

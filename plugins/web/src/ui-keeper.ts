@@ -1,4 +1,4 @@
-// The daemon's task and service that keep this node's page as the key `web` says, and tell why it is not served.
+// The daemon's task and service that keep this node's web UI as the key `web` says, and tell why it is not served.
 import { X509Certificate } from "node:crypto";
 import { resolve } from "node:path";
 import { isSameData } from "@systole/core";
@@ -16,60 +16,60 @@ import {
   wantedIn,
 } from "@systole/daemon/internal/host";
 import type { DaemonContext, DaemonTask, Service } from "@systole/daemon/internal";
-import { operatorsOf, PageUnit, readNamedFile } from "./page-unit.js";
+import { operatorsOf, UiUnit, readNamedFile } from "./ui-unit.js";
 import { deleteUnusedFiles, isMadeFile } from "./secret-files.js";
 import { DEFAULT_PORT, type WebYaml } from "./settings.js";
 
 const EVERY_MS = 5000;
-/** How long the page may take to start. */
+/** How long the web UI may take to start. */
 const START_MS = 20_000;
 const CONNECT_EVERY_MS = 250;
 /** `systole web` reads its web.yml every second. */
 const REREAD_MS = 1500;
 
 export const SET_UP_BY_HAND =
-  "systole-web.service was set up by hand, and stays as it is; to replace that page, run `systemctl disable --now systole-web` there";
+  "systole-web.service was set up by hand, and stays as it is; to replace that web UI, run `systemctl disable --now systole-web` there";
 
-/** `problem`: why the page is not as configured. `instruction`: what the operator must do, because the node has no unit. */
-export const PageState = v.object({
+/** `problem`: why the web UI is not as configured. `instruction`: what the operator must do, because the node has no unit. */
+export const UiState = v.object({
   isByHand: v.optional(v.boolean()),
   problem: v.optional(v.string()),
   instruction: v.optional(v.string()),
 });
-export type PageState = v.InferOutput<typeof PageState>;
+export type UiState = v.InferOutput<typeof UiState>;
 
-/** `unit` changes nothing. `settle` is answered when the page is as configured, or cannot be. */
+/** `unit` changes nothing. `settle` is answered when the web UI is as configured, or cannot be. */
 const Question = v.picklist(["unit", "settle"]);
-export type PageSetupQuestion = v.InferOutput<typeof Question>;
+export type UiSetupQuestion = v.InferOutput<typeof Question>;
 
-export const setupService: Service<PageSetupQuestion> = {
+export const setupService: Service<UiSetupQuestion> = {
   input: Question,
   forReaders: () => false,
-  answer: async (question, context): Promise<PageState> =>
+  answer: async (question, context): Promise<UiState> =>
     question === "unit"
-      ? { isByHand: (await new PageUnit(context.machine, context.directories).state()) === "foreign" }
+      ? { isByHand: (await new UiUnit(context.machine, context.directories).state()) === "foreign" }
       : keeperOf(context).look(true),
 };
 
-const keeperOf = oncePerDaemon((context) => new PageKeeper(context));
+const keeperOf = oncePerDaemon((context) => new UiKeeper(context));
 
-/** A question may have made the keeper before the page was enabled. */
+/** A question may have made the keeper before the web UI was enabled. */
 export function taskOf(context: DaemonContext): DaemonTask {
   const keeper = keeperOf(context);
   keeper.reconfigured();
   return keeper;
 }
 
-class PageKeeper implements DaemonTask {
+class UiKeeper implements DaemonTask {
   private readonly stopping = new AbortController();
   private readonly looks = new Mutex();
-  private readonly unit: PageUnit;
+  private readonly unit: UiUnit;
   /** `web` at the last look. */
   private web: WebYaml | undefined;
-  private state: PageState = {};
+  private state: UiState = {};
 
   constructor(private readonly context: DaemonContext) {
-    this.unit = new PageUnit(context.machine, context.directories);
+    this.unit = new UiUnit(context.machine, context.directories);
     this.web = context.model().web;
     context.handle.problemSources.add(() => {
       const { problem: reason } = this.state;
@@ -88,8 +88,8 @@ class PageKeeper implements DaemonTask {
     this.stopping.abort();
   }
 
-  /** `starts`: a page that somebody has stopped is started. Never rejects. */
-  look(starts: boolean): Promise<PageState> {
+  /** `starts`: a web UI that somebody has stopped is started. Never rejects. */
+  look(starts: boolean): Promise<UiState> {
     return this.looks.run(async () => {
       if (!this.stopping.signal.aborted)
         this.state = await this.settle(starts).catch((error: unknown) => ({ problem: errorText(error) }));
@@ -104,12 +104,12 @@ class PageKeeper implements DaemonTask {
       if (this.web !== undefined || this.state.problem !== undefined) await this.look(false);
   }
 
-  private async settle(starts: boolean): Promise<PageState> {
+  private async settle(starts: boolean): Promise<UiState> {
     const { directories, handle, model } = this.context;
     const [before, { web }] = [this.web, model()];
     this.web = web;
     if (web === undefined) {
-      // A node that returns gets the record and its files before it uses the change that enables the page.
+      // A node that returns gets the record and its files before it uses the change that enables the web UI.
       const { state } = recordedIn(handle.status()) ?? {};
       const isComing =
         before === undefined && Object.keys((state && wantedIn(state).files) ?? {}).some(isMadeFile);

@@ -19,7 +19,7 @@ import {
   type ServiceContext,
 } from "@systole/daemon/internal";
 import { pacemakerAgents } from "./pacemaker-metrics.js";
-import { PageQuestion, SIMULATION_MS, type Action, type Preview, type Settings } from "./page-questions.js";
+import { UiQuestion, SIMULATION_MS, type Action, type Preview, type Settings } from "./ui-questions.js";
 
 const SIMULATION_HEAP_MB = 512;
 /** After a plan, the next one waits this many times as long as it took, so that readers cannot keep the daemon busy. */
@@ -27,8 +27,8 @@ const PLAN_REST_FACTOR = 10;
 
 const loadOf = oncePerDaemon(() => ({ nextPlanAtMs: 0, isSimulating: false }));
 
-export const pageService: Service<PageQuestion> = {
-  input: PageQuestion,
+export const uiService: Service<UiQuestion> = {
+  input: UiQuestion,
   forReaders: () => true,
   answer(question, context) {
     switch (question.kind) {
@@ -39,7 +39,7 @@ export const pageService: Service<PageQuestion> = {
           agents: pacemakerAgents(context.model()),
         } satisfies Settings;
       case "upkeep":
-        return import("./page-upkeep.js").then(({ upkeepOf }) => upkeepOf(context));
+        return import("./ui-upkeep.js").then(({ upkeepOf }) => upkeepOf(context));
       case "plan":
         return previewInTurn(question.action, context);
       case "what-if":
@@ -150,7 +150,14 @@ async function simulate(
   if (load.isSimulating) throw new Error("another simulation runs on this node; try again when it has ended");
   load.isSimulating = true;
   // The daemon itself may have been started with --insecure, and a simulation sends no frames.
-  const options = ["--json", "--insecure", `--ha-dir=${directories.ha}`, `--run-dir=${directories.run}`, `--node=${model().self}`, ...faults];
+  const options = [
+    "--json",
+    "--insecure",
+    `--ha-dir=${directories.ha}`,
+    `--run-dir=${directories.run}`,
+    `--node=${model().self}`,
+    ...faults,
+  ];
   const node = [
     "nice",
     "-n",
