@@ -2,6 +2,7 @@
 import { errorText } from "@systole/core/errors";
 import {
   alertsIn,
+  summaryOf,
   askNode,
   askReading,
   followEvents,
@@ -12,7 +13,7 @@ import {
 } from "@systole/daemon/internal/host";
 import type { FenceDocument, StatusDocument } from "@systole/daemon/internal";
 import { MoveCounters } from "./move-counters.js";
-import type { PageQuestion, Settings } from "./page-questions.js";
+import type { UiQuestion, Settings } from "./ui-questions.js";
 
 /** A daemon that does not answer for so long counts as not working. */
 const ANSWER_MS = 2000;
@@ -74,11 +75,17 @@ export class ClusterWatch {
     if (!answer.ok || answer.status === undefined)
       throw new Error(answer.reason ?? "the daemon's answer has no status");
     const { status, version, pid } = answer;
-    return { status: { ...status, alerts: alertsIn(status) }, version, pid };
+    const alerts = alertsIn(status);
+    // A daemon older than 2.0 sends no summary.
+    return {
+      status: { ...status, alerts, summary: status.summary ?? summaryOf({ ...status, alerts }) },
+      version,
+      pid,
+    };
   }
 
   /** Asks the service `page` of this node's daemon. Rejects with the reason if there is no answer. */
-  async ask(question: PageQuestion, timeoutMs: number): Promise<unknown> {
+  async ask(question: UiQuestion, timeoutMs: number): Promise<unknown> {
     const { node } = (await this.seen()).status;
     const answer = await askNode(this.machine, this.runDirectory, node, "page", question, timeoutMs);
     if (!answer.ok) throw new Error(answer.reason);
