@@ -37,7 +37,7 @@ export const NODE_EVENTS = {
   "node.unanswering": event(
     "warn",
     { ...NODE, silentMs: "number" },
-    "has not reached {node} for {silentMs}, and gets no answer from its addresses",
+    "has had no heartbeat from {node} for {silentMs}, and gets no answer from its addresses",
     { meaning: "Its stateless groups are taken over early." },
   ),
   "node.answering": event("warn", { ...NODE, ...WHY }, "takes no group from {node}: {why}", {

@@ -11,7 +11,7 @@ export const MEMBERSHIP_EVENTS = {
   "node.late": event(
     "warn",
     { ...NODE, silentMs: "number", warnMs: "number" },
-    "reaches {node} after {silentMs}, which is later than warntime",
+    "gets a heartbeat from {node} after {silentMs}, which is later than warntime",
   ),
   "node.suspected": event("info", NODE, "gets no answer from {node}, and asks other nodes to try"),
   "node.name-taken": event(

@@ -70,7 +70,7 @@ export function placedStatus(): ClusterStatus {
       ...policy,
       coordinator: "alpha",
       groups: [
-        { ...site, why: "alpha is offline; bravo is the only node that can run it", resources: [] },
+        { ...site, why: "alpha is offline; bravo was the only node that could run it", resources: [] },
         copy("master", { role: "promoted" }),
         copy("bravo"),
         copy("charlie", { state: "starting", why: "its start takes longer than usual" }),

@@ -1,4 +1,4 @@
-// Determines the state of one nginx on this node: its master, workers whose master is dead, and other programs on its sockets. Also puts the reasons
+// Determines the state of one nginx on this node: its master, workers whose master is offline, and other programs on its sockets. Also puts the reasons
 // for failures into sentences.
 import type { FailedOperation, ProcessResult } from "@systole/sdk";
 import { type ProxyState, readRegularFile } from "@systole/sdk/node";
@@ -128,7 +128,7 @@ async function stateOf(
     if (orphans.length === 0) return { state: "stopped" };
     return {
       state: "failed",
-      reason: `the master is dead, and its workers ${pidsOf(orphans)} hold its sockets`,
+      reason: `the master is offline, and its workers ${pidsOf(orphans)} hold its sockets`,
     };
   }
   const { pid } = master;

@@ -116,7 +116,7 @@ describe("the history", () => {
     expect(one.read(1000, { from: 103 }).groups).toMatchObject([{ unservedMs: 3000 }]);
   });
 
-  it("calls a switchover no failover because one node does not hear the new owner", () => {
+  it("calls a switchover no failover because one node does not reach the new owner", () => {
     const one = cluster();
     one.see(NODES, 0, { groups: { web: "bravo" } });
     one.see(NODES, 100, { groups: { web: undefined } });
@@ -188,7 +188,7 @@ describe("the history", () => {
 
   it("calls the move after a lost ping node a failover, and names the cause", () => {
     const { see, told } = cluster();
-    const web = { owner: "bravo", cause: "pings", why: "bravo reaches more ping nodes than alpha" } as const;
+    const web = { owner: "bravo", cause: "pings", why: "bravo reached more ping nodes than alpha" } as const;
     see(NODES, 0, { groups: { web: "alpha" } });
     see(NODES, 100, { groups: { web: { ...web, state: "stopped" } } });
     see(NODES, 101, { groups: { web: { ...web, state: "started" } } });

@@ -1,4 +1,4 @@
-// The key `web` of systole.yaml, which makes every node serve the web UI. It names files only, so no secret enters the cluster record.
+// The key `web` of systole.yaml, which makes every node serve the web UI. It names files only, so no secret enters the cluster state.
 import type { InferOutput } from "valibot";
 import type { SchemaParts, BundledSettings } from "@systole/daemon/internal";
 

@@ -137,10 +137,10 @@ describeInLab("the web UI", () => {
     expect(await ownerOf("web")).toBe("charlie");
     await follow("web", "Earlier changes");
     await textOf(region("Changes of web")).toMatch(
-      /event logs of (bravo, charlie|charlie, bravo)[^]*bravo declares alpha dead[^]*charlie has started nginx/,
+      /event logs of (bravo, charlie|charlie, bravo)[^]*bravo declares alpha offline[^]*charlie has started nginx/,
     );
     await follow("Timeline");
-    await textOf(region("Events, the latest first")).toContain("bravo declares alpha dead");
+    await textOf(region("Events, the latest first")).toContain("bravo declares alpha offline");
     await follow("Links and quorum");
     await textOf(region("Peers")).toMatch(/alpha[^]*eth0 down[^]*bravo[^]*eth0 up/);
   });
@@ -219,7 +219,7 @@ describeInLab("the web UI on a wall, after a night", { tags: "soak" }, () => {
     await group("web")
       .getByRole("link", { name: /^failover/ })
       .click();
-    await textOf(region("Timeline of web")).toMatch(/declares alpha dead[^]*charlie has started nginx/);
+    await textOf(region("Timeline of web")).toMatch(/declares alpha offline[^]*charlie has started nginx/);
     expect(await region("Groups").innerText()).toMatch(/web\s+[\d:]+\s+alpha\s+charlie\s+[\d.]+ s/);
   });
 

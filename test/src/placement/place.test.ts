@@ -177,7 +177,7 @@ describe("a group that must run with two others", () => {
 describe("the reason of a placement", () => {
   it("says why a group runs on its node", () => {
     const groups = { web: { prefer: ["alpha", "bravo"], stickiness: 500 } };
-    expect(why(placed({ groups }), "web")).toBe("alpha has the highest score: 200 (bravo 100, charlie 0)");
+    expect(why(placed({ groups }), "web")).toBe("alpha had the highest score, 200 (bravo 100, charlie 0)");
     expect(why(placed({ groups, runs: ["web charlie"] }), "web")).toBe(
       "it stays on charlie: score 500 (alpha 200, bravo 100)",
     );
@@ -185,7 +185,7 @@ describe("the reason of a placement", () => {
       "an operator moved it to bravo",
     );
     expect(why(placed({ groups, runs: ["web alpha failed"], failures: ["web alpha 3"] }), "web")).toBe(
-      "web failed 3 times on alpha; bravo has the highest score: 100 (charlie 0)",
+      "web failed 3 times on alpha; bravo had the highest score, 100 (charlie 0)",
     );
   });
 

@@ -187,7 +187,7 @@ describe("standby and takeover", () => {
     const id = cluster.request("master", "standby");
     expect(cluster.answers.get(id)).toMatchObject({
       ok: false,
-      reason: expect.stringContaining("cluster1 is dead"),
+      reason: expect.stringContaining("cluster1 is offline"),
     });
     expect(runs("master")).toBe(true);
   });

@@ -239,7 +239,7 @@ describe("a claim for this node", () => {
 
   it.each<readonly [string, GroupFacts, Partial<World>, string | undefined]>([
     ["the owner lives", theirs, { peers: [peer({ claim: THEIRS, run: "started" })] }, undefined],
-    ["the owner is dead", theirs, { peers: [peer({ state: "dead" })] }, "cluster1 is dead"],
+    ["the owner is dead", theirs, { peers: [peer({ state: "dead" })] }, "cluster1 is offline"],
     [
       "the owner is dead and not fenced",
       theirs,

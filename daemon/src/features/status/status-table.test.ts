@@ -210,7 +210,7 @@ master is stable
 
   GROUP                              STATE    WHERE
   web                                started  on bravo
-    alpha is offline; bravo is the only node that can run it
+    alpha is offline; bravo was the only node that could run it
   db                                 starting on 3 of 4 nodes
     promoted on master
     master, bravo: one of its instances runs on each node that it may run on

@@ -51,9 +51,9 @@ describe("the control socket", () => {
 
   it("returns the reason of a refusal", async () => {
     await daemon.open(handle);
-    request.mockImplementation(() => Promise.resolve({ ok: false, reason: "cluster1 is dead" }));
+    request.mockImplementation(() => Promise.resolve({ ok: false, reason: "cluster1 is offline" }));
     const answer = await askDaemon(machine, daemon.path, { command: "standby", set: "all" }, ASK);
-    expect(answer).toEqual({ ok: false, code: "refused", reason: "cluster1 is dead" });
+    expect(answer).toEqual({ ok: false, code: "refused", reason: "cluster1 is offline" });
   });
 
   it("answers at the time limit, and signals that to the cluster", async () => {
