@@ -17,7 +17,7 @@ export {
   Forecaster,
   type GroupForecast,
   type Loss,
-  type Standpoint,
+  type LocalView,
   type RulesPath,
   type SavedNode,
   type SavedNodes,

@@ -86,7 +86,7 @@ export interface ClusterPlan {
    * state in which no other could go on (docs/addresses.md). Less than `deadMs`, so that the addresses are gone before another node takes over. Absent: nodes have no guard.
    */
   readonly guardAfterMs?: number;
-  /** True: frames between two nodes arrive in order, except those that `Weather.lateShare` delays. Default false. */
+  /** True: frames between two nodes arrive in order, except those that `Impairment.lateShare` delays. Default false. */
   readonly inOrder?: boolean;
   /** True: a frame that is larger than a packet of its medium is lost, as on a path that drops IP fragments. Default false. */
   readonly dropsFragments?: boolean;

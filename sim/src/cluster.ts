@@ -13,7 +13,7 @@ import {
   startGuard,
 } from "./effects.js";
 import { type ClusterPlan, SIM_LIMITS } from "./cluster-plan.js";
-import { FAIR, type Frame, Network } from "./network.js";
+import { NO_IMPAIRMENT, type Frame, Network } from "./network.js";
 import { SimNode } from "./node.js";
 import { Random } from "./random.js";
 import { Timeline } from "./timeline.js";
@@ -87,11 +87,11 @@ export class SimulatedCluster extends SimulationLog {
   }
 
   get loss(): number {
-    return this.network.weather.loss;
+    return this.network.impairment.loss;
   }
 
   set loss(loss: number) {
-    this.network.weather = { ...this.network.weather, loss };
+    this.network.impairment = { ...this.network.impairment, loss };
   }
 
   random(): number {
@@ -187,7 +187,7 @@ export class SimulatedCluster extends SimulationLog {
   /** Ends all cuts and disturbances of the network. */
   heal(): void {
     this.network.cuts.clear();
-    this.network.weather = FAIR;
+    this.network.impairment = NO_IMPAIRMENT;
     this.probeLoss = 0;
   }
 

@@ -17,7 +17,7 @@ import { askNetwork, type Segment } from "./probes.js";
 import type { Machines, SharedDisk, SimWatchdog } from "./watchdog.js";
 
 /** What effects need of `SimulatedCluster`. */
-interface Surroundings extends Machines, Segment {
+interface EffectContext extends Machines, Segment {
   readonly nodes: ReadonlyMap<string, SimNode>;
   readonly network: Network;
   readonly disk: SharedDisk;
@@ -44,7 +44,7 @@ const MOMENT_MS = 1;
 const CHECK_TIMEOUT_MS = 500;
 const CANCELLED: OperationResult = { ok: false, kind: "timeout", reason: "given up" };
 
-export function performEffect(cluster: Surroundings, node: SimNode, effect: EngineEffect): void {
+export function performEffect(cluster: EffectContext, node: SimNode, effect: EngineEffect): void {
   switch (effect.kind) {
     case "frame.send":
       return transmit(cluster, node, effect);
@@ -98,7 +98,7 @@ export function performEffect(cluster: Surroundings, node: SimNode, effect: Engi
 
 /** One write at a time, and of those that wait only the last, as in the daemon. */
 function save(
-  cluster: Surroundings,
+  cluster: EffectContext,
   node: SimNode,
   next: { readonly state: unknown; readonly receipt?: unknown },
 ): void {
@@ -116,7 +116,7 @@ function save(
   });
 }
 
-function answerTo(cluster: Surroundings, node: SimNode, id: number): (answer: unknown) => void {
+function answerTo(cluster: EffectContext, node: SimNode, id: number): (answer: unknown) => void {
   const { daemons } = node;
   return (answer) => {
     if (node.daemons === daemons) cluster.offer(node, { kind: "witness.answered", id, answer });
@@ -124,7 +124,7 @@ function answerTo(cluster: Surroundings, node: SimNode, id: number): (answer: un
 }
 
 function transmit(
-  cluster: Surroundings,
+  cluster: EffectContext,
   node: SimNode,
   { message: original, links, to: receiver, whole }: Extract<EngineEffect, { readonly kind: "frame.send" }>,
 ): void {
@@ -150,7 +150,7 @@ function transmit(
 }
 
 /** Starts an operation of an agent. Operations of one resource run one after the other, as in the daemon. */
-function startOperation(cluster: Surroundings, node: SimNode, id: number, order: AgentOrder): void {
+function startOperation(cluster: EffectContext, node: SimNode, id: number, order: AgentOrder): void {
   const { resource, action, timeoutMs, handover = false } = order;
   cluster.operationStarted(node, resource, action, order.urgent);
   const operation: Operation = { id, resource, action, sinceMs: cluster.nowMs, handover, ended: false };
@@ -184,7 +184,7 @@ function startOperation(cluster: Surroundings, node: SimNode, id: number, order:
 
 /** A probe that gets no answer asks again at the end of its time. */
 function ask(
-  cluster: Surroundings,
+  cluster: EffectContext,
   node: SimNode,
   operation: Operation,
   order: AgentOrder,
@@ -199,7 +199,7 @@ function ask(
 
 /** Ends an operation. `result`: undefined if it follows from the state of the resource at this moment. */
 function endOperation(
-  cluster: Surroundings,
+  cluster: EffectContext,
   node: SimNode,
   operation: Operation,
   result: OperationResult | undefined,
@@ -217,7 +217,7 @@ function endOperation(
 
 /** Changes the state of the resource as the operation does, and returns the agent's result. */
 function resultOf(
-  cluster: Surroundings,
+  cluster: EffectContext,
   node: SimNode,
   { resource, action, handover }: Operation,
 ): OperationResult {
@@ -275,7 +275,7 @@ function resultOf(
 
 /** The role and the promotion score that an agent reports if it can promote its resource. */
 function roleAt(
-  cluster: Surroundings,
+  cluster: EffectContext,
   node: SimNode,
   resource: string,
 ): Pick<Extract<OperationResult, { ok: true }>, "role" | "promotionScore" | "promotionAttribute"> {
@@ -288,7 +288,7 @@ function roleAt(
 }
 
 /** Asks all quorums of the cluster, and reports their answers together. */
-function askQuorum(cluster: Surroundings, node: SimNode, id: number, question: QuorumQuestion): void {
+function askQuorum(cluster: EffectContext, node: SimNode, id: number, question: QuorumQuestion): void {
   const { quorums } = cluster.plan;
   const { daemons } = node;
   const answers: NamedQuorumAnswer[] = [];
@@ -301,7 +301,7 @@ function askQuorum(cluster: Surroundings, node: SimNode, id: number, question: Q
   }
 }
 
-function checkQuorums(cluster: Surroundings, node: SimNode, id: number): void {
+function checkQuorums(cluster: EffectContext, node: SimNode, id: number): void {
   const { daemons } = node;
   const answers = [...cluster.plan.quorums].flatMap(([name, quorum]): NamedQuorumAnswer[] => {
     if (quorum.check === undefined) return [];
@@ -314,18 +314,18 @@ function checkQuorums(cluster: Surroundings, node: SimNode, id: number): void {
   });
 }
 
-function isSeenOff(cluster: Surroundings, victim: string): boolean {
+function isSeenOff(cluster: EffectContext, victim: string): boolean {
   return cluster.nodes.get(victim)?.powered !== true && (cluster.switches.get(victim) ?? "works") === "works";
 }
 
-function refuseFence(cluster: Surroundings, by: SimNode, id: number): void {
+function refuseFence(cluster: EffectContext, by: SimNode, id: number): void {
   const [{ daemons }, result] = [by, { ok: false, kind: "error", reason: "it is not off" } as const];
   cluster.later(SWITCH_MS, () => {
     if (by.daemons === daemons) cluster.offer(by, { kind: "fence.reported", id, result });
   });
 }
 
-function fence(cluster: Surroundings, by: SimNode, id: number, victim: string): void {
+function fence(cluster: EffectContext, by: SimNode, id: number, victim: string): void {
   const { afterMs, isOff, result } = switchOutcome(cluster.switches.get(victim) ?? "works");
   const { daemons } = by;
   cluster.later(afterMs, () => {
@@ -413,7 +413,7 @@ function restoreAddresses(plan: ClusterPlan, node: SimNode, nowMs: number): void
 const ROUNDING_MS = 1e-6;
 
 /** Starts the guard of a daemon. It checks the daemon whenever a sign of life is overdue. */
-export function startGuard(cluster: Surroundings, node: SimNode): void {
+export function startGuard(cluster: EffectContext, node: SimNode): void {
   const { plan } = cluster;
   const { keepaliveMs } = plan;
   const guardAfterMs = guardDelayMs(plan, node);

@@ -13,7 +13,7 @@ export {
   type SimulatedQuorum,
 } from "./cluster-plan.js";
 export type { AgentTrouble, SwitchBehaviour } from "./effects.js";
-export { FAIR, frameOf, type Frame, type Origin, type Weather } from "./network.js";
+export { NO_IMPAIRMENT, frameOf, type Frame, type Origin, type Impairment } from "./network.js";
 export type { SimNode } from "./node.js";
 export type { Observed, Observer } from "./observer.js";
 export { majorityOf, reachedOf, SimulatedWitness, type WitnessTimings } from "./quorums.js";
@@ -30,7 +30,7 @@ export {
   befall,
   type Fault,
   type FaultKind,
-  type Misfortune,
+  type TimedFault,
   isRareKind,
   type RareFault,
 } from "./lives/fault.js";
@@ -43,7 +43,7 @@ export {
   type Scene,
   type ScenePlacement,
   type Stage,
-  type Surroundings,
+  type Protection,
   SPECIALITIES,
   type Speciality,
   watchdogMsOf,

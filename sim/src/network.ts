@@ -5,7 +5,7 @@ import type { Random } from "./random.js";
 import type { Timeline } from "./timeline.js";
 
 /** Disturbances of the network. Each share is a part of all frames, from 0 to 1. */
-export interface Weather {
+export interface Impairment {
   readonly loss: number;
   readonly duplicates: number;
   /** Frames in which one bit has changed, or which are cut short. */
@@ -17,7 +17,14 @@ export interface Weather {
   readonly lateMs: number;
 }
 
-export const FAIR: Weather = { loss: 0, duplicates: 0, corruption: 0, replays: 0, lateShare: 0, lateMs: 0 };
+export const NO_IMPAIRMENT: Impairment = {
+  loss: 0,
+  duplicates: 0,
+  corruption: 0,
+  replays: 0,
+  lateShare: 0,
+  lateMs: 0,
+};
 
 export interface NetworkInit {
   readonly timeline: Timeline;
@@ -34,8 +41,8 @@ export interface NetworkInit {
 export class Network {
   /** Pairs that are cut in one direction: `from>to` on every medium, `from>to@eth0` on one. Ping nodes, witnesses and users have names here too. */
   readonly cuts = new Set<string>();
-  weather: Weather = FAIR;
-  /** The shortest and the longest travel time of a frame in fair weather. */
+  impairment: Impairment = NO_IMPAIRMENT;
+  /** The shortest and the longest travel time of a frame on a network without impairments. */
   travelMs: readonly [number, number] = [0.2, 0.5];
   /** Frames sent, counted for each medium and receiver. */
   carried = 0;
@@ -77,14 +84,14 @@ export class Network {
   private carry(from: string, to: string, carrier: Carrier, frame: Frame): void {
     if (!this.reaches(from, to, carrier.medium) || this.isLost()) return;
     const { random } = this.init;
-    const { weather } = this;
+    const { impairment } = this;
     this.arrive(
       to,
       carrier,
-      weather.corruption > 0 && random.chance(weather.corruption) ? this.corrupt(frame) : frame,
+      impairment.corruption > 0 && random.chance(impairment.corruption) ? this.corrupt(frame) : frame,
     );
-    if (weather.duplicates > 0 && random.chance(weather.duplicates)) this.arrive(to, carrier, frame);
-    if (weather.replays > 0 && random.chance(weather.replays)) this.replay(to);
+    if (impairment.duplicates > 0 && random.chance(impairment.duplicates)) this.arrive(to, carrier, frame);
+    if (impairment.replays > 0 && random.chance(impairment.replays)) this.replay(to);
   }
 
   private replay(to: string): void {
@@ -102,13 +109,13 @@ export class Network {
   }
 
   private isLost(): boolean {
-    return this.weather.loss > 0 && this.init.random.chance(this.weather.loss);
+    return this.impairment.loss > 0 && this.init.random.chance(this.impairment.loss);
   }
 
   /** Delivers a frame to one node after its travel time. Also used for forged frames, which no node has sent. */
   arrive(to: string, carrier: Carrier, frame: Frame): void {
     const { random, timeline, nowMs, deliver, inOrder } = this.init;
-    const { lateShare, lateMs } = this.weather;
+    const { lateShare, lateMs } = this.impairment;
     const late = lateShare > 0 && random.chance(lateShare) ? random.between(0, lateMs) : 0;
     this.carried += 1;
     const atMs = nowMs() + random.between(...this.travelMs) + late;

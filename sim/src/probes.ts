@@ -43,7 +43,7 @@ export function askNetwork(segment: Segment, asker: SimNode, order: AgentOrder):
 
 /** Half a round has two questions, and each can be lost on its way there or back. */
 function isLost(segment: Segment): boolean {
-  const ofQuestion = 1 - (1 - segment.network.weather.loss) ** 2;
+  const ofQuestion = 1 - (1 - segment.network.impairment.loss) ** 2;
   const share = Math.max(segment.probeLoss, ofQuestion ** 2);
   return share > 0 && segment.random() < share;
 }

@@ -12,7 +12,7 @@ export { arbiterPolicy } from "./arbiter/arbiter.js";
 export { calledWitness, checkedWitness } from "./consensus/witnesses.js";
 export { DEFAULT_RULES as DEFAULT_FENCING_RULES } from "./fencing/fence-case.js";
 export { Forecaster, type GroupForecast } from "./forecast/forecast.js";
-export type { Standpoint } from "./forecast/survivors.js";
+export type { LocalView } from "./forecast/survivors.js";
 export type { Loss } from "./forecast/outlook.js";
 export { LIMITS, PLACEMENT_LIMITS } from "./limits.js";
 export { RECOVERY_DEFAULTS } from "./runner/member.js";

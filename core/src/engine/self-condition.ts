@@ -16,7 +16,7 @@ const STRAIN = { beginsAt: 0.6, endsAt: 0.3 } as const;
 /** The same for the share of CPU time that the hypervisor gave to other machines. That comes in bursts, so it must stay low for `calmMs`. */
 const STEAL = { beginsAt: 0.2, endsAt: 0.05, calmMs: 60_000 } as const;
 
-export interface Verdict {
+export interface Assessment {
   /** Undefined: nothing changed that concerns the policy. */
   readonly judgement: SelfJudgement | undefined;
   readonly events: readonly EngineEvent[];
@@ -68,7 +68,7 @@ export class SelfCondition {
     this.saidAtMs = nowMs;
   }
 
-  observe(observed: SelfObserved, nowMs: number): Verdict {
+  observe(observed: SelfObserved, nowMs: number): Assessment {
     this.carriers = observed.carriers;
     const events = [...this.noteSteal(observed, nowMs), ...this.notePressure(observed)];
     const suspendedMs = grown(observed.suspendedMs, this.suspendedMs);

@@ -201,13 +201,13 @@ export function sdkFits(plugin: string, host: string): boolean {
   return major === 0 ? minor === hostMinor && patch <= hostPatch : minor <= hostMinor;
 }
 
-type ConfigVerdict =
+type ConfigResult =
   | { readonly ok: true; readonly config: unknown }
   | { readonly ok: false; readonly problems: readonly PluginProblem[] };
 
 /** Validates a plugin's configuration with the plugin's own schema. An exception of the schema is a problem too. */
-async function validateConfig(plugin: Plugin, given: unknown): Promise<ConfigVerdict> {
-  const refuse = (reasons: readonly Reason[]): ConfigVerdict => ({
+async function validateConfig(plugin: Plugin, given: unknown): Promise<ConfigResult> {
+  const refuse = (reasons: readonly Reason[]): ConfigResult => ({
     ok: false,
     problems: reasons.map(({ sentence, path }) => ({
       code: "PLUGIN_CONFIG_INVALID",

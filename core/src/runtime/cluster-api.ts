@@ -1,5 +1,5 @@
 // What a program can do with the node that it has created.
-import type { ClusterView, Forecaster, Standpoint } from "../engine/index.js";
+import type { ClusterView, Forecaster, LocalView } from "../engine/index.js";
 import type {
   AddressGuardView,
   ClusterAccess,
@@ -54,7 +54,7 @@ export interface Cluster {
   /** Tells what losses would cost as things are now. `fenceFailures`: by node, why its fence would fail. `told`: by peers. Undefined: the policy cannot tell. */
   forecaster(
     fenceFailures?: ReadonlyMap<string, string>,
-    told?: readonly Standpoint[],
+    told?: readonly LocalView[],
   ): Forecaster | undefined;
   /**
    * Applies a configuration with other groups, resources or rules of placement. Unchanged resources keep running. Throws a `SystoleError` with

@@ -4,7 +4,7 @@ import {
   type ClusterView,
   type Engine,
   Forecaster,
-  type Standpoint,
+  type LocalView,
 } from "../engine/index.js";
 import { typed } from "../events/index.js";
 import {
@@ -246,7 +246,7 @@ class RunningCluster implements Cluster {
 
   forecaster(
     fenceFailures: ReadonlyMap<string, string> = new Map(),
-    told?: readonly Standpoint[],
+    told?: readonly LocalView[],
   ): Forecaster | undefined {
     const { engine, quorums, replicas } = this;
     const picture = engine.picture?.({

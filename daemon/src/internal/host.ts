@@ -122,7 +122,7 @@ export { type NodeDirectories, runSubprocess, SUBPROCESS_TIMEOUT_MS } from "../n
 export { oncePerDaemon } from "../node/peers/once-per-daemon.js";
 export { roundsOf } from "../node/peers/rounds.js";
 export { distrustOfPeers } from "../node/peers/weak-key.js";
-export { agentsOf, composeBlueprint } from "../node/plugins/lone-providers.js";
+export { agentsOf, composeBlueprint } from "../node/plugins/standalone-providers.js";
 export { refusals } from "../node/plugins/plugin-problems.js";
 export { isProblem, isStatusAlert, newAlert } from "../node/problems/problems.js";
 export { isBusy } from "../node/reconfigure/busy.js";

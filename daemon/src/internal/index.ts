@@ -28,7 +28,7 @@ export { answerParent, runSystole } from "../kit/run-systole.js";
 export type { SchemaOf } from "../kit/schemas.js";
 export { ownToken } from "../kit/token.js";
 export { STOP_OR_HANGUP, untilInterrupted } from "../kit/until-interrupted.js";
-export type { BundledSettings, SchemaParts, SettingsSurroundings } from "../node/config/feature-settings.js";
+export type { BundledSettings, SchemaParts, SettingsContext } from "../node/config/feature-settings.js";
 export type { MachineFacts } from "../node/config/machine-facts.js";
 export type { FenceDocument, PlanStep } from "../node/control/answer-schema.js";
 export type { Answer, ClusterHandle, Review } from "../node/control/cluster-handle.js";

@@ -44,7 +44,7 @@ export interface RunOptions {
 export type Started = GoodConfig & Omit<StartingConfiguration, "loaded"> & { readonly written: ClusterModel };
 
 /** The daemon's machine, and what a program that embeds it may replace. */
-export interface Surroundings {
+export interface Environment {
   readonly machine: Machine;
   readonly host: DaemonHost;
   readonly compose?: (model: ClusterModel, options: ComposeOptions) => Promise<ClusterHandle>;
@@ -52,14 +52,14 @@ export interface Surroundings {
   readonly facts?: MachineFacts | undefined;
 }
 
-export const Surroundings = ownToken<Surroundings>("surroundings");
+export const Environment = ownToken<Environment>("environment");
 export const Options = ownToken<RunOptions>("options");
 export const Started = ownToken<Started>("started");
 
 const Names = definePart([], () => new GroupNames());
 
 export const LogPart = definePart(
-  [Surroundings, Started, Names],
+  [Environment, Started, Names],
   ({ machine, host }, { logging, model }, names) => {
     const opened = host.openLog(logging, model.self, (entry) => names.named(entry, new Set()));
     return {
@@ -70,13 +70,13 @@ export const LogPart = definePart(
 );
 
 export const GuardPart = definePart(
-  [Surroundings, LogPart],
+  [Environment, LogPart],
   ({ machine }, { log }) => new PluginGuard(machine, log),
 );
 
 /** Only the daemon that holds the control socket writes to it. */
 export const JournalPart = definePart(
-  [Surroundings, Options, Started, LogPart, Names],
+  [Environment, Options, Started, LogPart, Names],
   ({ machine, host }, { stateDir }, { model }, { log }, names) => {
     const journal = new Journal(machine, {
       directory: journalDirectory(stateDir),
@@ -98,7 +98,7 @@ export const EventsPart = definePart([JournalPart, LogPart], (journal, { log }) 
 
 /** Delivers the journal's events to their receivers. */
 export const OutboxPart = definePart(
-  [Surroundings, Options, Started, JournalPart, EventsPart],
+  [Environment, Options, Started, JournalPart, EventsPart],
   ({ machine }, { stateDir }, { model }, { recent }, log) =>
     new Outbox(machine, {
       node: model.self,
@@ -111,7 +111,7 @@ export const OutboxPart = definePart(
 );
 
 /** The plugins of the program, and after `load` the configured ones too. The node starts with the same `known` plugins. */
-export const PluginsPart = definePart([Surroundings, Started], ({ machine }, { model }) => {
+export const PluginsPart = definePart([Environment, Started], ({ machine }, { model }) => {
   const all = machine.installation.plugins.map((one) => new Providers(one));
   const known: KnownPlugins = new Map();
   const load = async (): Promise<void> => {
@@ -129,7 +129,7 @@ export const PluginsPart = definePart([Surroundings, Started], ({ machine }, { m
 
 /** The model that is in effect, and what follows it. */
 export const InEffect = definePart(
-  [Surroundings, Started, PluginsPart, LogPart],
+  [Environment, Started, PluginsPart, LogPart],
   ({ machine }, { model }, plugins, { log }) => {
     const current = {
       model,
@@ -165,10 +165,10 @@ function receiversOf(providers: Providers, lookup: Lookup): readonly Receiver[] 
     }));
 }
 
-export const ExaminationsPart = definePart([Surroundings], ({ machine }) => new Examinations(machine));
+export const ExaminationsPart = definePart([Environment], ({ machine }) => new Examinations(machine));
 
 export const ReloadsPart = definePart(
-  [Surroundings, Options, Started, JournalPart, OutboxPart, EventsPart, InEffect, ExaminationsPart],
+  [Environment, Options, Started, JournalPart, OutboxPart, EventsPart, InEffect, ExaminationsPart],
   ({ machine, host, facts }, options, loaded, journal, outbox, log, current, examinations) => {
     const configuration = new RunningConfiguration(machine, {
       options: loadOptions(options),

@@ -17,7 +17,7 @@ import { operate } from "./control/operate.js";
 import { controlSocketPath } from "./control/run-directory.js";
 import type { ComposeOptions } from "./compose.js";
 import { runNode } from "./run.js";
-import type { Surroundings } from "./parts.js";
+import type { Environment } from "./parts.js";
 import { forDaemon, linuxHost } from "../linux/daemon-host.js";
 
 let directory: string;
@@ -66,7 +66,7 @@ beforeEach(() => {
   CLIENT.runDir = join(directory, "run");
 });
 
-function surroundings(compose: Surroundings["compose"]): Surroundings {
+function environment(compose: Environment["compose"]): Environment {
   const own = forDaemon(machine);
   const onSignal = (name: string, listener: () => void) => {
     signals.on(name, listener);
@@ -84,9 +84,9 @@ function surroundings(compose: Surroundings["compose"]): Surroundings {
   };
 }
 
-function start(compose?: Surroundings["compose"]): Promise<number> {
+function start(compose?: Environment["compose"]): Promise<number> {
   const options = { haDir: made.path, stateDir: join(directory, "state"), runDir: CLIENT.runDir };
-  return runNode(surroundings(compose), options, terminal);
+  return runNode(environment(compose), options, terminal);
 }
 
 async function untilAnswering(): Promise<void> {

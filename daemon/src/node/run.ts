@@ -26,7 +26,7 @@ import { Systemd } from "./host/systemd.js";
 import type { Journal } from "./journal/journal.js";
 import {
   type RunOptions,
-  Surroundings,
+  Environment,
   LogPart,
   JournalPart,
   EventsPart,
@@ -93,7 +93,7 @@ function modelToRun({ model }: GoodConfig, { clientApi }: RunOptions): ClusterMo
 }
 
 async function serve(parts: Parts): Promise<number> {
-  const { machine, host } = parts.get(Surroundings);
+  const { machine, host } = parts.get(Environment);
   const [opened, journal, log, reloads] = [
     parts.get(LogPart),
     parts.get(JournalPart),
@@ -153,7 +153,7 @@ async function serve(parts: Parts): Promise<number> {
 
 /** Opens the control sockets first and then the journal: until this daemon holds the socket, another one may be writing to the journal. */
 async function openSockets(parts: Parts): Promise<ControlSockets> {
-  const { machine } = parts.get(Surroundings);
+  const { machine } = parts.get(Environment);
   const { model, security } = parts.get(Started);
   const { runDir: runDirectory, haDir } = parts.get(Options);
   const [journal, log, version] = [
@@ -188,7 +188,7 @@ async function openSockets(parts: Parts): Promise<ControlSockets> {
 }
 
 function startNode(parts: Parts, systemd: Systemd | undefined, signal: AbortSignal): Promise<ClusterHandle> {
-  const { machine, host, compose = composeCluster } = parts.get(Surroundings);
+  const { machine, host, compose = composeCluster } = parts.get(Environment);
   const [options, loaded, { log }] = [parts.get(Options), parts.get(Started), parts.get(LogPart)];
   host.tuning?.start(loaded.model, log);
   return compose(modelToRun(loaded, options), {
@@ -216,7 +216,7 @@ function attach(
   handle: ClusterHandle,
   restart: DaemonRequests["restart"],
 ): DaemonServices {
-  const { machine } = parts.get(Surroundings);
+  const { machine } = parts.get(Environment);
   const directories = directoriesOf(parts.get(Options));
   const [outbox, reloads, log] = [parts.get(OutboxPart), parts.get(ReloadsPart), parts.get(EventsPart)];
   handle.problemSources.add(() =>
@@ -283,11 +283,7 @@ function successionOf(handle: ClusterHandle, reloads: Reloads, journal: Journal,
 }
 
 /** Resolves to the exit code when the daemon has ended. Throws a `SystoleError` when it cannot start. */
-export async function runNode(
-  around: Surroundings,
-  options: RunOptions,
-  terminal: Terminal,
-): Promise<number> {
+export async function runNode(around: Environment, options: RunOptions, terminal: Terminal): Promise<number> {
   const { machine, host, facts } = around;
   const load = { ...loadOptions(options), facts };
   const [directories, environment] = [directoriesOf(options), { ...machine.process.env }];
@@ -300,7 +296,7 @@ export async function runNode(
     ? new SecretFiles(machine.files, directories).linked(loaded.model)
     : loaded.model;
   const parts = new Parts()
-    .with(Surroundings, around)
+    .with(Environment, around)
     .with(Options, options)
     .with(Started, { ...loaded, ...shared, model, written: loaded.model });
   const [opened, guard] = [parts.get(LogPart), parts.get(GuardPart)];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { judgeLoss } from "./host-changes.js";
 import { ADDRESS_LIMITS, AddressOptions, withTimes } from "./address-timing.js";
-import { judgeClaim, type ClaimVerdict, type Contest } from "./contested-address.js";
+import { judgeClaim, type ClaimDecision, type Contest } from "./contested-address.js";
 
 describe("an address that another program removes", () => {
   it("is restored a limited number of times, and then given up", () => {
@@ -21,7 +21,7 @@ describe("a contest for an address between two hosts", () => {
   const { answerClaimAfterMs, answerClaimEveryMs, claimSeries, contestOverMs } = ADDRESS_LIMITS;
 
   /** One claim every `everyMs`, from 0 on. */
-  const claims = (everyMs: number, untilMs: number): readonly (ClaimVerdict & { atMs: number })[] => {
+  const claims = (everyMs: number, untilMs: number): readonly (ClaimDecision & { atMs: number })[] => {
     let contest: Contest | undefined;
     return Array.from({ length: Math.floor(untilMs / everyMs) }, (_, index) => {
       const atMs = index * everyMs;

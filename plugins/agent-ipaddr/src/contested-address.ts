@@ -107,7 +107,7 @@ function isUnderWay(contest: Contest | undefined, nowMs: number): boolean {
   return contest !== undefined && nowMs - contest.lastClaimMs < ADDRESS_LIMITS.contestOverMs;
 }
 
-export interface ClaimVerdict {
+export interface ClaimDecision {
   readonly contest: Contest;
   /** Whether to log an event: for the first claim, and then at most every `answerClaimEveryMs`. */
   readonly report: boolean;
@@ -118,7 +118,7 @@ export interface ClaimVerdict {
 }
 
 /** Decides how to react to a claim. `isAnswerDue`: an announcement is already planned, so that this claim needs no further one. */
-export function judgeClaim(before: Contest | undefined, nowMs: number, isAnswerDue: boolean): ClaimVerdict {
+export function judgeClaim(before: Contest | undefined, nowMs: number, isAnswerDue: boolean): ClaimDecision {
   const { answerClaimAfterMs, answerClaimEveryMs, claimSeries } = ADDRESS_LIMITS;
   const known = isUnderWay(before, nowMs) ? before : undefined;
   const { claims = 0, answers = 0, reportedMs = -Infinity, answerMs = -Infinity } = known ?? {};

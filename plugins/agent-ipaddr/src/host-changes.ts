@@ -2,12 +2,12 @@
 import type { HeldAddress, NetworkInterface } from "@systole/sdk";
 import { ADDRESS_LIMITS } from "./address-timing.js";
 
-type LossVerdict =
+type LossDecision =
   | { readonly kind: "put-back"; readonly lossesMs: readonly number[] }
   | { readonly kind: "give-up" };
 
 /** Decides whether an address that another program has removed is restored. `lossesMs` are the times of earlier removals. */
-export function judgeLoss(lossesMs: readonly number[], nowMs: number): LossVerdict {
+export function judgeLoss(lossesMs: readonly number[], nowMs: number): LossDecision {
   const recent = [...lossesMs.filter((atMs) => nowMs - atMs < ADDRESS_LIMITS.putBackWindowMs), nowMs];
   return recent.length > ADDRESS_LIMITS.putBacks
     ? { kind: "give-up" }

@@ -19,7 +19,7 @@ import {
   errnoOf,
 } from "@systole/sdk";
 import * as v from "valibot";
-import type { StatusRule, Verdict } from "./status-rule.js";
+import type { StatusRule, ScriptStatus } from "./status-rule.js";
 
 const absolutePath = v.pipe(v.string(), v.startsWith("/", "must be an absolute path"));
 const variableName = v.pipe(
@@ -65,7 +65,7 @@ export function scriptEnvironment(config: LsbConfig): Readonly<Record<string, st
 type Action = "start" | "stop" | "status";
 type AskedStatus =
   | (ProgramRun & { readonly ran: false })
-  | (ProgramRun & { readonly ran: true; readonly verdict: Verdict });
+  | (ProgramRun & { readonly ran: true; readonly verdict: ScriptStatus });
 
 /** Makes `status` answer in English, because its output is parsed. */
 const IN_ENGLISH = { LC_ALL: "C", LANGUAGE: "C" };
@@ -142,7 +142,7 @@ export class ScriptAgent implements ResourceAgent {
     if (stop.result.exitCode === 0) {
       if (!this.#reportedStopped.has(keyOf(resource))) return { ok: true, state: "stopped" };
       // Many scripts return as soon as they have sent a signal, and the service ends later.
-      const isRunning = ({ state, sure }: Verdict): boolean => state === "running" && sure;
+      const isRunning = ({ state, sure }: ScriptStatus): boolean => state === "running" && sure;
       const end = await this.#askWhile(isRunning, resource, signal);
       return end.ran ? { ok: true, state: "stopped" } : end.answer;
     }
@@ -158,7 +158,7 @@ export class ScriptAgent implements ResourceAgent {
 
   async status(resource: ResourceSpec, signal: AbortSignal): Promise<OperationResult> {
     const wasRunning = this.#running.has(keyOf(resource));
-    const isDenied = ({ state }: Verdict): boolean => wasRunning && state !== "running";
+    const isDenied = ({ state }: ScriptStatus): boolean => wasRunning && state !== "running";
     const status = await this.#askWhile(isDenied, resource, signal, DENIED_FOR_MS);
     if (!status.ran) return status.answer;
     const { state } = status.verdict;
@@ -181,7 +181,7 @@ export class ScriptAgent implements ResourceAgent {
 
   /** Runs `status` until `holds` returns false, for at most `limitMs`. */
   async #askWhile(
-    holds: (verdict: Verdict) => boolean,
+    holds: (verdict: ScriptStatus) => boolean,
     resource: ResourceSpec,
     signal: AbortSignal,
     limitMs = Number.POSITIVE_INFINITY,
@@ -226,7 +226,7 @@ export class ScriptAgent implements ResourceAgent {
   }
 }
 
-function isDown({ state, sure }: Verdict): boolean {
+function isDown({ state, sure }: ScriptStatus): boolean {
   return state !== "running" && sure;
 }
 

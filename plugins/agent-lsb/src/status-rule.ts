@@ -4,14 +4,14 @@ import type { ProcessResult, ResourceState } from "@systole/sdk";
 
 export type StatusAnswer = Pick<ProcessResult, "stdout" | "stderr" | "exitCode">;
 
-export interface Verdict {
+export interface ScriptStatus {
   readonly state: ResourceState;
   /** False when text and exit code contradict each other, or when they are not clear. */
   readonly sure: boolean;
 }
 
 /** Returns the state that a finished `status` reports. */
-export type StatusRule = (answer: StatusAnswer) => Verdict;
+export type StatusRule = (answer: StatusAnswer) => ScriptStatus;
 
 /** The rule of class `heartbeat`. It ignores the exit code, because scripts in resource.d never agreed on codes. */
 export const heartbeatConvention: StatusRule = (answer) => verdictFromText(answer) ?? unsure("stopped");
@@ -46,7 +46,7 @@ const DOWN =
 const USAGE =
   /\bstart *[|,/] *stop\b|^\W*usage\b|\b(?:unknown|invalid|unrecogni[sz]ed|unsupported) (?:action|argument|command|operation|option|parameter)/i;
 
-function verdictFromText({ stdout, stderr, exitCode }: StatusAnswer): Verdict | undefined {
+function verdictFromText({ stdout, stderr, exitCode }: StatusAnswer): ScriptStatus | undefined {
   const lines = linesOf(stdout);
   const ofUnit = verdictOfUnit(lines);
   if (ofUnit !== undefined) return ofUnit;
@@ -59,7 +59,7 @@ function verdictFromText({ stdout, stderr, exitCode }: StatusAnswer): Verdict | 
 }
 
 /** The output of `systemctl status` ends with lines of the service's log, which may say anything. */
-function verdictOfUnit(lines: readonly string[]): Verdict | undefined {
+function verdictOfUnit(lines: readonly string[]): ScriptStatus | undefined {
   if (!lines.some((line) => /^ +Loaded: /.test(line))) return undefined;
   const states = lines.flatMap((line) => /^ +Active: (\w+)/.exec(line)?.[1] ?? []);
   if (states.length === 0) return undefined;
@@ -81,6 +81,6 @@ function isStoppedToHeartbeat(lines: readonly string[]): boolean {
   return from !== -1 && lines.slice(from + 1).some((line) => /running/i.test(line));
 }
 
-function unsure(state: ResourceState): Verdict {
+function unsure(state: ResourceState): ScriptStatus {
   return { state, sure: false };
 }

@@ -26,7 +26,7 @@ const OUTSIDE_THE_PROMISE = `select
   array(select format('the subscription %s', subname) from pg_subscription where subsynccommit ~* '^${UNCONFIRMED}'
     union ${ASYNCHRONOUS} order by 1) as unconfirmed`;
 
-export interface Verdict {
+export interface CheckResult {
   /** Why no server would start or replicate with these files, as sentences. */
   readonly refusals: readonly string[];
   readonly warnings: readonly string[];
@@ -35,7 +35,11 @@ export interface Verdict {
 }
 
 /** `ask`: of a server that runs with these files. */
-export async function checkSettings(here: Installation, signal: AbortSignal, ask?: Ask): Promise<Verdict> {
+export async function checkSettings(
+  here: Installation,
+  signal: AbortSignal,
+  ask?: Ask,
+): Promise<CheckResult> {
   const terms = termsOf("checked", await here.version(signal));
   const all = await allConfigured(here, ["ssl", ...terms.map(([name]) => name)], signal).catch(errorText);
   if (typeof all === "string") return { refusals: [all], warnings: [], files: [] };

@@ -21,13 +21,13 @@ const DEFAULT_MONITOR_MS = 10_000;
 type Variables = Readonly<Record<string, string | number>>;
 
 /** What the variables need besides the event. */
-export type AlertSurroundings = Pick<ConfiguredCluster, "name" | "nodes" | "groups">;
+export type AlertContext = Pick<ConfiguredCluster, "name" | "nodes" | "groups">;
 
 /** The variables of an event. Values of a kind that does not apply are absent, as in Pacemaker. */
 export function pacemakerVariables(
   entry: JournalEntry,
   recipient: string | undefined,
-  surroundings: AlertSurroundings,
+  context: AlertContext,
 ): Readonly<Record<string, string>> {
   const atMs = Date.parse(entry.time);
   const microseconds = String((atMs % 1000) * 1000).padStart(6, "0");
@@ -39,40 +39,40 @@ export function pacemakerVariables(
     timestamp_epoch: Math.floor(atMs / 1000),
     timestamp_usec: microseconds,
     version: PACEMAKER_VERSION,
-    ...ofKind(entry, surroundings),
+    ...ofKind(entry, context),
   };
   return Object.fromEntries(
     Object.entries(variables).map(([name, value]) => [`CRM_alert_${name}`, String(value)]),
   );
 }
 
-function ofKind(entry: JournalEntry, surroundings: AlertSurroundings): Variables {
+function ofKind(entry: JournalEntry, context: AlertContext): Variables {
   const { name, fields, node } = entry;
   // A test is sent as a node alert: every agent handles that kind, and its content is true.
-  if (name === TEST_EVENT) return nodeVariables(node, true, surroundings);
+  if (name === TEST_EVENT) return nodeVariables(node, true, context);
   const kind = kindOf(entry);
   const sentence = entrySentence(entry);
   switch (kind) {
     case "node":
-      return nodeVariables(String(fields["node"]), fields["to"] === "active", surroundings);
+      return nodeVariables(String(fields["node"]), fields["to"] === "active", context);
     case "fencing": {
       const rc = name === "fence.done" ? 0 : 1;
       return { kind, node: String(fields["node"]), task: FENCING_TASK, desc: sentence, rc };
     }
     case "resource":
-      return { kind, ...operationOf(entry, surroundings) };
+      return { kind, ...operationOf(entry, context) };
     default:
       // Every other event is sent as an attribute alert, because agents show its name and value.
       return { kind: "attribute", attribute_name: name, attribute_value: sentence };
   }
 }
 
-function nodeVariables(node: string, isMember: boolean, { nodes }: AlertSurroundings): Variables {
+function nodeVariables(node: string, isMember: boolean, { nodes }: AlertContext): Variables {
   return { kind: "node", node, nodeid: nodes.indexOf(node) + 1, desc: isMember ? "member" : "lost" };
 }
 
 /** The operation of Pacemaker that an event of a resource stands for. */
-function operationOf(entry: JournalEntry, { groups }: AlertSurroundings): Variables {
+function operationOf(entry: JournalEntry, { groups }: AlertContext): Variables {
   const { name, fields } = entry;
   const { resource, tookMs, reason, kind } = fields;
   const hasFailed = isResourceFailure(typed(entry));

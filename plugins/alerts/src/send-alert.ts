@@ -12,7 +12,7 @@ import { type JournalEntry, type Machine, type Receiver, sanitize } from "@systo
 import { secretsOn } from "@systole/sdk/node";
 import { mailOf } from "./mail.js";
 import { type Message, messageOf } from "./message.js";
-import { pacemakerVariables, type AlertSurroundings } from "./pacemaker-variables.js";
+import { pacemakerVariables, type AlertContext } from "./pacemaker-variables.js";
 import { type AlertReceiver, SENDMAIL } from "./settings.js";
 
 const MAX_OUTPUT_BYTES = 4096;
@@ -20,7 +20,7 @@ const MAX_REASON_CHARACTERS = 300;
 /** The exit code of sendmail for an address that does not exist. */
 const EX_NOUSER = 67;
 
-interface AlertSending extends AlertSurroundings {
+interface AlertSending extends AlertContext {
   readonly processes: Processes;
 }
 
@@ -28,7 +28,7 @@ interface AlertSending extends AlertSurroundings {
 export function senderFor(
   machine: Machine,
   receiver: AlertReceiver,
-  model: () => AlertSurroundings,
+  model: () => AlertContext,
 ): Receiver["send"] {
   if (receiver.to.kind === "webhook") void loadWebhooks().catch(() => undefined);
   const processes = machine.processes;
@@ -40,7 +40,7 @@ export async function sendAlert(
   machine: Machine,
   { to, timeoutMs }: AlertReceiver,
   entry: JournalEntry,
-  { processes, ...surroundings }: AlertSending,
+  { processes, ...context }: AlertSending,
   signal: AbortSignal,
 ): Promise<Delivered> {
   const run = (
@@ -52,7 +52,7 @@ export async function sendAlert(
       { ...request, timeoutMs, maxOutputBytes: MAX_OUTPUT_BYTES },
       signal,
     );
-  const message = (): Message => messageOf(entry, surroundings);
+  const message = (): Message => messageOf(entry, context);
   try {
     switch (to.kind) {
       case "program": {
@@ -60,7 +60,7 @@ export async function sendAlert(
           to.variables,
           secretsOn(machine.files, {}).passwords,
         );
-        const own = pacemakerVariables(entry, to.recipient, surroundings);
+        const own = pacemakerVariables(entry, to.recipient, context);
         const env = { ...own, SYSTOLE_EVENT: JSON.stringify(entry), ...values };
         return await run({ command: to.program, args: [], env }, secrets);
       }

@@ -3,7 +3,7 @@ import type { GroupView } from "@systole/core/ports";
 import { askNodes, checked, livingPeers, type Machine } from "@systole/daemon/internal/host";
 import type { DaemonContext } from "@systole/daemon/internal";
 import { addressesOf } from "./examine.js";
-import { Verdict } from "./verdict.js";
+import { ReachResult } from "./verdict.js";
 import { GROUPS_AT_ONCE, type VerdictQuestion } from "./watch.js";
 
 const CALL_MS = 2000;
@@ -33,10 +33,10 @@ export async function verdictOn(
   { group, owner }: Placed,
   { call }: DaemonContext,
   how: Pick<VerdictQuestion, "by" | "withinMs"> = {},
-): Promise<Verdict | undefined> {
+): Promise<ReachResult | undefined> {
   const question: VerdictQuestion = { ask: "verdict", group, ...how };
   const limit = how.withinMs === undefined ? {} : { timeoutMs: how.withinMs + CALL_MS };
-  const answer = checked(await call(owner, "reachability", question, limit), Verdict);
+  const answer = checked(await call(owner, "reachability", question, limit), ReachResult);
   return answer.ok ? answer.value : undefined;
 }
 
@@ -66,14 +66,16 @@ export async function whyNotListening(
   group: string,
 ): Promise<string | undefined> {
   const answers = await askNodes(machine, runDir, "reachability", { ask: "verdict", group });
-  const verdicts = answers.map((one) => checked(one, Verdict)).flatMap((one) => (one.ok ? one.value : []));
+  const verdicts = answers
+    .map((one) => checked(one, ReachResult))
+    .flatMap((one) => (one.ok ? one.value : []));
   return warningOf(
     group,
     verdicts.find(({ state, ports }) => state === "unreachable" && ports.length === 0),
   );
 }
 
-function warningOf(group: string, verdict: Verdict | undefined): string | undefined {
+function warningOf(group: string, verdict: ReachResult | undefined): string | undefined {
   return verdict?.state === "unreachable"
     ? `warning: clients may not reach ${group}, because ${verdict.reason}. ${verdict.advice}`
     : undefined;

@@ -20,7 +20,7 @@ import {
 } from "@systole/daemon/internal/host";
 import type { Answer, DaemonContext } from "@systole/daemon/internal";
 import { type Placed, probedAmong, verdictOn } from "./ask-owners.js";
-import type { Verdict } from "./verdict.js";
+import type { ReachResult } from "./verdict.js";
 import { CONFIRM_MS } from "./watch.js";
 
 /** A move waits no longer for the verdicts before it, and for one after it that no peer can give yet. */
@@ -88,13 +88,13 @@ interface TrialWatch {
 
 interface Loss extends Placed {
   readonly next: string;
-  readonly verdict: Verdict;
+  readonly verdict: ReachResult;
 }
 
 /** Undefined: the group has stayed, is reached, has moved on, or nobody could tell. */
 async function lossOf(before: Placed, context: DaemonContext, watch: TrialWatch): Promise<Loss | undefined> {
   const beganMs = context.machine.clock.nowMs();
-  let failing: Verdict | undefined;
+  let failing: ReachResult | undefined;
   let [next, failsSinceMs] = [before.owner, Infinity];
   while (!watch.isOver(before.group) && context.machine.clock.nowMs() - beganMs < WATCH_MS) {
     const { stable, groups } = context.handle.status().policy;

@@ -4,7 +4,7 @@ import { advised } from "@systole/core/command-lines";
 import { isInCloud } from "@systole/daemon/internal/host";
 import type { DaemonContext } from "@systole/daemon/internal";
 import { knownPortsOf } from "./known-ports.js";
-import { NOT_REACHED, type Verdict } from "./verdict.js";
+import { NOT_REACHED, type ReachResult } from "./verdict.js";
 
 /** Longer than a switchover takes to go back. The network of a cloud may take its time to follow an address. */
 const AFTER_MS = { usual: 10_000, inCloud: 60_000 } as const;
@@ -16,7 +16,7 @@ export class MovingOn {
   constructor(private readonly context: DaemonContext) {}
 
   /** `forMs`: how long this verdict has held. */
-  judge(group: string, { state, reason }: Verdict, forMs: number): void {
+  judge(group: string, { state, reason }: ReachResult, forMs: number): void {
     const [model, known] = [this.context.model(), knownPortsOf(this.context)];
     if (state === "reached") {
       known.reached(group);

@@ -31,7 +31,7 @@ export type Target = v.InferOutput<typeof Target>;
 export const Probed = v.object({ results: v.array(v.picklist(PROBE_RESULTS)), isDirect: v.boolean() });
 export type Probed = v.InferOutput<typeof Probed>;
 
-export const Verdict = v.object({
+export const ReachResult = v.object({
   /** `starting`: its services have no socket yet, unlike on the node before. */
   state: v.picklist(["reached", "unreachable", "starting", "unknown"]),
   /** Such as `80/tcp`: where the services listen on the addresses of the group. */
@@ -39,7 +39,7 @@ export const Verdict = v.object({
   reason: v.optional(v.string()),
   advice: v.optional(v.string()),
 });
-export type Verdict = v.InferOutput<typeof Verdict>;
+export type ReachResult = v.InferOutput<typeof ReachResult>;
 
 export interface Observation {
   readonly node: string;
@@ -93,10 +93,10 @@ function listensElsewhere({
   return `its service listens only on ${[...new Set(places)].slice(0, MAX_PROBED).join(", ")}`;
 }
 
-export function verdictOf(seen: Observation): Verdict {
+export function verdictOf(seen: Observation): ReachResult {
   const { node, addresses, listeners, former } = seen;
   const ports = portsOn(addresses, listeners);
-  const unreachable = (reason: string, advice: string): Verdict => ({
+  const unreachable = (reason: string, advice: string): ReachResult => ({
     state: "unreachable",
     ports,
     reason,

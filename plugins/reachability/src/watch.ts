@@ -20,7 +20,7 @@ import { MovingOn } from "./moving-on.js";
 import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
 import { answersOnPorts, standbyAlert } from "./other-nodes.js";
 import { silencesOf } from "./silences.js";
-import { MAX_PROBED, Target, type Verdict, verdictOf, targetsOf } from "./verdict.js";
+import { MAX_PROBED, Target, type ReachResult, verdictOf, targetsOf } from "./verdict.js";
 
 const PAUSES_MS = { settle: 1000, doubt: 4000, usual: 60_000 } as const;
 /** How long a failure must last. A service may take longer to open its first socket. */
@@ -46,7 +46,7 @@ const Question = v.variant("ask", [
     ports: v.record(v.string(), v.array(v.string())),
     known: v.optional(AllKnown),
   }),
-  /** Answered with a new `Verdict`. `by`: the peer to ask. After `withinMs` the last verdict must do. */
+  /** Answered with a new `ReachResult`. `by`: the peer to ask. After `withinMs` the last verdict must do. */
   v.object({
     ask: v.literal("verdict"),
     group: v.string(),
@@ -57,7 +57,7 @@ const Question = v.variant("ask", [
 type ReachabilityQuestion = v.InferOutput<typeof Question>;
 export type VerdictQuestion = Extract<ReachabilityQuestion, { ask: "verdict" }>;
 
-const UNKNOWN: Verdict = { state: "unknown", ports: [] };
+const UNKNOWN: ReachResult = { state: "unknown", ports: [] };
 
 export const reachabilityService: Service<ReachabilityQuestion> = {
   input: Question,
@@ -76,7 +76,7 @@ export const watchOf: (context: DaemonContext) => Watch = oncePerDaemon((context
 interface Finding {
   /** When no known port was missing, by the wall clock. */
   readonly wholeAtMs: number;
-  readonly verdict: Verdict;
+  readonly verdict: ReachResult;
   /** Since when the verdicts have had this state. */
   readonly sinceMs: number;
   readonly atMs: number;
@@ -138,7 +138,7 @@ class Watch implements DaemonTask {
     this.wake.abort();
   }
 
-  async verdictOf({ group: key, by, withinMs }: VerdictQuestion): Promise<Verdict> {
+  async verdictOf({ group: key, by, withinMs }: VerdictQuestion): Promise<ReachResult> {
     const group = this.served().find((one) => one.key === key);
     const examined = group && this.examine(group, by).finally(() => this.tellPeers());
     const limit =
@@ -155,7 +155,7 @@ class Watch implements DaemonTask {
     );
   }
 
-  private async examine(group: GroupView, by?: string): Promise<Verdict> {
+  private async examine(group: GroupView, by?: string): Promise<ReachResult> {
     const { key } = group;
     const [model, memory] = [this.context.model(), knownPortsOf(this.context)];
     const addresses = addressesOf(key, model);

@@ -27,7 +27,7 @@ export interface Findings {
   readonly lives: number;
   readonly simulatedMs: number;
   readonly frames: number;
-  readonly misfortunes: Readonly<Record<string, number>>;
+  readonly timedFaults: Readonly<Record<string, number>>;
   /** The longest time without service while a node was healthy. */
   readonly worstOutage: WorstSpan | undefined;
   readonly livesWithTwo: number;
@@ -48,7 +48,7 @@ export class RandomLives {
   private lives = 0;
   private simulatedMs = 0;
   private frames = 0;
-  private readonly misfortunes = new Map<string, number>();
+  private readonly timedFaults = new Map<string, number>();
   private worstOutage: WorstSpan | undefined;
   private worstTwice: WorstSpan | undefined;
   private livesWithTwo = 0;
@@ -86,7 +86,7 @@ export class RandomLives {
     this.lives += 1;
     this.simulatedMs += simulatedMs;
     this.frames += frames;
-    for (const [kind, count] of faults) this.misfortunes.set(kind, (this.misfortunes.get(kind) ?? 0) + count);
+    for (const [kind, count] of faults) this.timedFaults.set(kind, (this.timedFaults.get(kind) ?? 0) + count);
     if (complaints.length > 0) this.livesWithComplaints += 1;
     for (const one of complaints)
       if (this.complaints.length < SIMULATE_LIMITS.complaints) this.complaints.push({ ...one, seed });
@@ -99,7 +99,7 @@ export class RandomLives {
       lives,
       simulatedMs,
       frames,
-      misfortunes: Object.fromEntries([...this.misfortunes].toSorted(([one], [two]) => (one < two ? -1 : 1))),
+      timedFaults: Object.fromEntries([...this.timedFaults].toSorted(([one], [two]) => (one < two ? -1 : 1))),
       worstOutage,
       livesWithTwo,
       worstTwice,

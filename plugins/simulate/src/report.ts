@@ -83,9 +83,9 @@ export function formatFindings(
   advice: SeedAdvice,
   output: Output,
 ): string {
-  const { lives, simulatedMs, misfortunes, worstOutage, complaints } = findings;
+  const { lives, simulatedMs, timedFaults, worstOutage, complaints } = findings;
   if (lives === 0) return "Nothing was simulated.\n";
-  const faults = Object.values(misfortunes).reduce((sum, count) => sum + count, 0);
+  const faults = Object.values(timedFaults).reduce((sum, count) => sum + count, 0);
   const head = `${lives} ${lives === 1 ? "run" : "runs"}, ${durationText(simulatedMs)} of cluster time, ${faults} faults\n`;
   const outage =
     worstOutage === undefined

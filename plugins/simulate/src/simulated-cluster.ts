@@ -8,7 +8,7 @@ import {
   type Scene,
   type SimulatedQuorum,
   type Stage,
-  type Surroundings,
+  type Protection,
 } from "@systole/sim";
 import { majoritySettings } from "@systole/daemon/internal/host";
 import { decidingQuorums, MAJORITY, simulatedQuorums, WITNESS } from "./simulated-quorums.js";
@@ -35,7 +35,7 @@ export function settingOf(
   const [{ model, blueprint }] = nodes;
   const { timings, failback, pingNodes } = model;
   const scene: Scene = {
-    around: surroundingsOf(model, blueprint.watchdog !== undefined),
+    around: protectionOf(model, blueprint.watchdog !== undefined),
     nodes: model.nodes,
     groups: blueprint.groups,
     failback,
@@ -62,7 +62,7 @@ export function settingOf(
 const devicesOf = ({ providers }: ClusterModel): readonly string[] => providers.fenceDevices ?? [];
 
 /** Watchdogs have checks of their own. */
-function surroundingsOf(model: ClusterModel, hasWatchdog: boolean): Surroundings {
+function protectionOf(model: ClusterModel, hasWatchdog: boolean): Protection {
   const quorums = decidingQuorums(model);
   if (devicesOf(model).length > 0 && !hasWatchdog) return "fencing";
   if (quorums.includes(WITNESS)) return "witness";

@@ -6,7 +6,7 @@ import {
   isWithin,
   overlaps,
   SEAL_ADVICE,
-  type SettingsSurroundings,
+  type SettingsContext,
   type SyncRule,
 } from "@systole/daemon/internal";
 import type { Problems } from "@systole/daemon/internal/host";
@@ -38,7 +38,7 @@ function syncRules(sync: SyncYaml): readonly SyncRule[] {
 
 function checkSync(
   sync: SyncYaml,
-  { place, groupProblem, haDirectory, sealing, facts }: SettingsSurroundings,
+  { place, groupProblem, haDirectory, sealing, facts }: SettingsContext,
   problems: Problems,
 ): void {
   const own = [haDirectory, resolve(haDirectory, sealing.directory), ...OF_ONE_MACHINE];

@@ -3,7 +3,7 @@
 import type { EngineEffect, EngineInput } from "@systole/core/engine";
 import type { AgentAction } from "@systole/core/ports";
 import type { SimulatedCluster } from "../cluster.js";
-import type { Surroundings } from "../lives/scene.js";
+import type { Protection } from "../lives/scene.js";
 import type { Observer } from "../observer.js";
 import type { Complaints } from "./complaints.js";
 import { ReplayVictims, OwnerCheck, AllowedOverlap } from "./owners.js";
@@ -19,7 +19,7 @@ import { NeedlessResetCheck, WriterCheck } from "./watchdogs.js";
 /** Add the result to the observers of the cluster before any node is started. */
 export function allChecks(
   cluster: SimulatedCluster,
-  around: Surroundings,
+  around: Protection,
   complaints: Complaints,
 ): readonly Observer[] {
   const overlap = new AllowedOverlap(cluster, around);

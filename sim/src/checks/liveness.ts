@@ -10,7 +10,7 @@ import {
 import { EMPTY_RECORD, type PlacementRules } from "@systole/core/ports";
 import { type ClaimedGroup, claimedGroups, isInMaintenance, promotedOn, runsOn } from "./claimed-groups.js";
 import type { SimulatedCluster } from "../cluster.js";
-import type { Surroundings } from "../lives/scene.js";
+import type { Protection } from "../lives/scene.js";
 import type { SimNode } from "../node.js";
 import type { Observer } from "../observer.js";
 import { type Complaints, ConditionTimes } from "./complaints.js";
@@ -38,7 +38,7 @@ export class LateServiceCheck implements Observer {
 
   constructor(
     private readonly cluster: SimulatedCluster,
-    private readonly around: Surroundings,
+    private readonly around: Protection,
     private readonly complaints: Complaints,
   ) {
     // A resource whose failures are ignored is not restarted.
@@ -70,7 +70,7 @@ export class LateServiceCheck implements Observer {
 
   private isUndisturbed(): boolean {
     const { nodes, network, failures, switches, squatted, plan } = this.cluster;
-    const { loss, corruption, lateShare } = network.weather;
+    const { loss, corruption, lateShare } = network.impairment;
     const living = [...nodes.values()].filter(({ alive }) => alive);
     const isFair = network.cuts.size === 0 && loss + corruption <= FAIR_LOSS && lateShare === 0;
     const isHealthy = failures.size === 0 && switches.size === 0 && squatted.size === 0;
@@ -152,7 +152,7 @@ function canServe({ frozen, isSlow, engine, plan }: SimNode): boolean {
 /** Returns groups that two nodes serve, and groups that no node serves although one could. Groups and nodes in maintenance are left out. */
 export function serviceProblems(
   cluster: SimulatedCluster,
-  around: Surroundings,
+  around: Protection,
   isExcused: (key: string) => boolean = () => false,
 ): readonly string[] {
   const { placement } = cluster.plan;

@@ -5,7 +5,7 @@ import type { EngineEffect, EngineInput } from "@systole/core/engine";
 import type { GroupSpec, AgentAction } from "@systole/core/ports";
 import { hasCopies } from "./claimed-groups.js";
 import type { SimulatedCluster } from "../cluster.js";
-import type { Surroundings } from "../lives/scene.js";
+import type { Protection } from "../lives/scene.js";
 import type { SimNode } from "../node.js";
 import type { Observer } from "../observer.js";
 import { GUARDED_AGENT } from "../cluster-plan.js";
@@ -25,7 +25,7 @@ export class OwnerCheck implements Observer {
 
   constructor(
     private readonly cluster: SimulatedCluster,
-    around: Surroundings,
+    around: Protection,
     private readonly overlap: AllowedOverlap,
     private readonly replayVictims: ReplayVictims,
     private readonly complaints: Complaints,
@@ -120,7 +120,7 @@ export class AllowedOverlap implements Observer {
 
   constructor(
     private readonly cluster: SimulatedCluster,
-    private readonly around: Surroundings,
+    private readonly around: Protection,
   ) {}
 
   lived(node: SimNode): void {
@@ -145,7 +145,7 @@ export class AllowedOverlap implements Observer {
   moment(nowMs: number): void {
     const { nodes, plan, network } = this.cluster;
     for (const node of nodes.values()) this.noteFrozen(node, nowMs);
-    const { loss, corruption, lateShare } = network.weather;
+    const { loss, corruption, lateShare } = network.impairment;
     const isWhole =
       network.cuts.size === 0 &&
       loss + corruption <= FAIR_LOSS &&
@@ -196,10 +196,10 @@ export class AllowedOverlap implements Observer {
     return hangs || fails || isStopping || [...this.failedStops].some((key) => key.startsWith(`${name} `));
   }
 
-  /** How much longer nodes need for a decision in the present weather: a lost claim is repeated with the next status message. */
+  /** How much longer nodes need for a decision in the present impairment: a lost claim is repeated with the next status message. */
   lossDelayMs(): number {
     const { network, plan } = this.cluster;
-    const { loss, lateMs, lateShare, corruption } = network.weather;
+    const { loss, lateMs, lateShare, corruption } = network.impairment;
     return (loss > 0 || corruption > 0 ? 2 * plan.keepaliveMs + 250 : 0) + (lateShare > 0 ? lateMs : 0);
   }
 

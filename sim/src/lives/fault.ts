@@ -9,7 +9,7 @@ import {
 } from "@systole/core/ports";
 import { type SimulatedCluster, USERS } from "../cluster.js";
 import type { AgentTrouble, SwitchBehaviour } from "../effects.js";
-import type { Weather } from "../network.js";
+import type { Impairment } from "../network.js";
 import type { SimNode } from "../node.js";
 import type { SimulatedWitness } from "../quorums.js";
 import { sendForgedFrames, type Neighbour, hearNeighbour } from "./forged-frames.js";
@@ -24,7 +24,7 @@ export type Fault =
   | { readonly kind: "isolate"; readonly node: string }
   /** All cuts end. */
   | { readonly kind: "mend" }
-  | { readonly kind: "weather"; readonly weather: Weather }
+  | { readonly kind: "impairment"; readonly impairment: Impairment }
   /** `freeze`: the whole machine stands still. `hang`: only the daemon does. `thaw` ends both. */
   | { readonly kind: "kill" | "power-off" | "start" | "freeze" | "hang" | "thaw"; readonly node: string }
   /** `tear-disk`: the saved state is unreadable. `reload`: the daemon reads its keys again. `forge`: the node hears forged frames. */
@@ -68,7 +68,7 @@ export type FaultKind = Fault["kind"];
 type FaultOf<K extends FaultKind> = { [Each in K]: Fault & { readonly kind: Each } }[K];
 
 /** A fault and its time. */
-export interface Misfortune {
+export interface TimedFault {
   /** Simulated time since the previous fault, or since the start of the cluster. */
   readonly afterMs: number;
   readonly fault: Fault;
@@ -92,8 +92,8 @@ export function befall(
       cluster.cuts.clear();
       observeAll(cluster);
       return true;
-    case "weather":
-      cluster.network.weather = fault.weather;
+    case "impairment":
+      cluster.network.impairment = fault.impairment;
       return true;
     case "agents-well":
       cluster.failures.clear();

@@ -14,13 +14,13 @@ import type { SimulatedCluster } from "../cluster.js";
 import type { Frame } from "../network.js";
 import type { SimNode } from "../node.js";
 import type { Observer } from "../observer.js";
-import { befall, type Fault, type FaultKind, type Misfortune } from "./fault.js";
+import { befall, type Fault, type FaultKind, type TimedFault } from "./fault.js";
 import { leaveInPeace } from "./peace.js";
 import { clusterOf, type Scene } from "./scene.js";
 
 export interface LifeInit {
   readonly scene: Scene;
-  readonly schedule: readonly Misfortune[];
+  readonly schedule: readonly TimedFault[];
   readonly seed: number;
   readonly authenticator: Authenticator;
   /** True: the time for recovery lasts as long as possible. False or absent: it ends soon after the cluster has recovered. */

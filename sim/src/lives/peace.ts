@@ -4,7 +4,7 @@ import { EMPTY_RECORD, type RecordChange } from "@systole/core/ports";
 import { serviceProblems, unrest } from "../checks/liveness.js";
 import { claimedGroups } from "../checks/claimed-groups.js";
 import type { SimulatedCluster } from "../cluster.js";
-import { FAIR } from "../network.js";
+import { NO_IMPAIRMENT } from "../network.js";
 import type { SimulatedWitness } from "../quorums.js";
 import { observeAll } from "./fault.js";
 import type { Scene } from "./scene.js";
@@ -130,7 +130,7 @@ export function leaveInPeace(
 /** Repairs network, agents, power switches, clocks and the witness, and wakes frozen nodes. Nodes that are down stay down. */
 export function endFaults(cluster: SimulatedCluster, witness: SimulatedWitness | undefined): void {
   cluster.cuts.clear();
-  cluster.network.weather = FAIR;
+  cluster.network.impairment = NO_IMPAIRMENT;
   cluster.failures.clear();
   cluster.squatted.clear();
   cluster.probeLoss = 0;

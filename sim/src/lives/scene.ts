@@ -16,7 +16,7 @@ import { SimulatedCluster } from "../cluster.js";
 import { majorityOf, reachedOf, SimulatedWitness } from "../quorums.js";
 
 /** The fencing or quorum of a cluster. The promises of a cluster depend on it (docs/safety.md). */
-export type Surroundings = "nothing" | "ping" | "fencing" | "witness" | "majority";
+export type Protection = "nothing" | "ping" | "fencing" | "witness" | "majority";
 
 /**
  * Settings of special lives:
@@ -60,7 +60,7 @@ export const SPECIALITIES = [
 export type Speciality = (typeof SPECIALITIES)[number];
 
 export interface Scene {
-  readonly around: Surroundings;
+  readonly around: Protection;
   readonly nodes: readonly string[];
   readonly groups: readonly GroupSpec[];
   readonly failback: Failback;

@@ -1,9 +1,9 @@
 // Chooses the faults of a simulated life at random. Each life has only some kinds of faults, so that lives differ from each other.
 import type { RecordChange } from "@systole/core/ports";
 import type { AgentTrouble, SwitchBehaviour } from "../effects.js";
-import { FAIR, type Weather } from "../network.js";
+import { NO_IMPAIRMENT, type Impairment } from "../network.js";
 import type { Random } from "../random.js";
-import type { Fault, Misfortune } from "./fault.js";
+import type { Fault, TimedFault } from "./fault.js";
 import type { Scene } from "./scene.js";
 
 /** The number of faults of a life. */
@@ -14,7 +14,7 @@ const KIND_SHARE = 0.5;
 const SWITCHES: readonly SwitchBehaviour[] = ["works", "fails", "hangs", "late", "caught"];
 const BROKEN: AgentTrouble = { ok: false, kind: "error", reason: "it is broken" };
 
-export function randomSchedule(random: Random, scene: Scene): readonly Misfortune[] {
+export function randomSchedule(random: Random, scene: Scene): readonly TimedFault[] {
   const all = faultMakers(random, scene);
   const chosen = all.filter(() => random.chance(KIND_SHARE));
   const possible = chosen.length === 0 ? all : chosen;
@@ -39,7 +39,7 @@ function faultMakers(random: Random, scene: Scene): readonly FaultMaker[] {
     ...nodeMakers(random, scene, node),
     ...serviceMakers(random, scene, node),
     ...operatorMakers(random, node),
-    ...surroundingsMakers(random, scene, node),
+    ...protectionMakers(random, scene, node),
     ...(scene.placement === undefined ? [] : recordMakers(random, scene, node)),
   ];
 }
@@ -74,13 +74,13 @@ function networkMakers(
     () => ({ kind: "isolate", node: node() }),
     () => ({ kind: "mend" }),
     () => ({ kind: "mend" }),
-    () => ({ kind: "weather", weather: randomWeather(random) }),
-    () => ({ kind: "weather", weather: FAIR }),
+    () => ({ kind: "impairment", impairment: randomImpairment(random) }),
+    () => ({ kind: "impairment", impairment: NO_IMPAIRMENT }),
     () => ({ kind: "forge", node: node() }),
   ];
 }
 
-function randomWeather(random: Random): Weather {
+function randomImpairment(random: Random): Impairment {
   const share = (most: number): number => (random.chance(0.5) ? 0 : random.next() * most);
   return {
     loss: share(0.4),
@@ -141,7 +141,7 @@ function operatorMakers(random: Random, node: () => string): readonly FaultMaker
   ];
 }
 
-function surroundingsMakers(random: Random, { around }: Scene, node: () => string): readonly FaultMaker[] {
+function protectionMakers(random: Random, { around }: Scene, node: () => string): readonly FaultMaker[] {
   if (around === "witness")
     return [
       () => ({ kind: "witness", does: "go" }),

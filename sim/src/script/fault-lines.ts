@@ -2,7 +2,7 @@
 import type { RecordChange } from "@systole/core/ports";
 import type { AgentTrouble } from "../effects.js";
 import { type Fault, isRare, type RareFault } from "../lives/fault.js";
-import type { Weather } from "../network.js";
+import type { Impairment } from "../network.js";
 
 /** The reason of a failed operation if the line names none. */
 export const BROKEN = "it is broken";
@@ -17,8 +17,8 @@ export function faultLine(fault: Fault): string {
       return `cut ${[fault.left, fault.right, ...(fault.medium === undefined ? [] : [fault.medium])].join(" ")}`;
     case "half-cut":
       return `half-cut ${fault.from} ${fault.to}`;
-    case "weather":
-      return `weather ${weatherText(fault.weather)}`;
+    case "impairment":
+      return `impairment ${impairmentText(fault.impairment)}`;
     case "slow":
       return `slow ${fault.node} ${spanText(fault.slowMs)}`;
     case "drift":
@@ -45,12 +45,12 @@ export function faultLine(fault: Fault): string {
   }
 }
 
-function weatherText(weather: Weather): string {
-  const { loss, duplicates, corruption, replays, lateShare, lateMs } = weather;
+function impairmentText(impairment: Impairment): string {
+  const { loss, duplicates, corruption, replays, lateShare, lateMs } = impairment;
   const shares = Object.entries({ loss, duplicates, corruption, replays });
   const parts = shares.flatMap(([name, share]) => (share === 0 ? [] : [`${name} ${shareText(share)}`]));
   if (lateShare > 0) parts.push(`late ${shareText(lateShare)} by ${lateMs}ms`);
-  return parts.length === 0 ? "fair" : parts.join(", ");
+  return parts.length === 0 ? "none" : parts.join(", ");
 }
 
 /** Writes a share as a percentage, or as a fraction if the percentage would not be exact. */

@@ -17,9 +17,9 @@ interface Lab {
 
 type FaultOf<Kind extends FaultKind> = Fault & { readonly kind: Kind };
 
-/** `isolate` leaves the carrier up, and `mend` ends every fault of the network. Of `weather`, only `loss` has an effect. */
+/** `isolate` leaves the carrier up, and `mend` ends every fault of the network. Of `impairment`, only `loss` has an effect. */
 type SimulatedFault =
-  | FaultOf<"cut" | "half-cut" | "weather" | "mend">
+  | FaultOf<"cut" | "half-cut" | "impairment" | "mend">
   | (FaultOf<"isolate"> & { readonly medium?: string })
   | FaultOf<"kill" | "stop" | "freeze" | "hang" | "thaw" | "crash">
   | FaultOf<"power-off" | "start" | "lose-disk" | "set-clock">
@@ -74,7 +74,7 @@ const OF_NETWORK: ReadonlySet<LabFault["kind"]> = new Set([
   ...ISOLATING,
   "cut",
   "half-cut",
-  "weather",
+  "impairment",
   "drop-icmp",
   "small-mtu",
 ]);
@@ -140,8 +140,8 @@ async function cause(lab: Lab, fault: Exclude<LabFault, { kind: "mend" }>): Prom
       );
     case "half-cut":
       return on(undefined, (network) => network.drop([fault.from], [fault.to]));
-    case "weather":
-      return on(undefined, (network) => network.drop(lab.names, lab.names, fault.weather.loss));
+    case "impairment":
+      return on(undefined, (network) => network.drop(lab.names, lab.names, fault.impairment.loss));
     case "isolate":
       return on(fault.medium, (network) => network.isolate(fault.node));
     case "pull-cable":
@@ -210,5 +210,7 @@ async function byScript(
 
 /** One line for people. */
 export function faultText(fault: LabFault): string {
-  return fault.kind === "weather" ? `weather loss ${fault.weather.loss}` : Object.values(fault).join(" ");
+  return fault.kind === "impairment"
+    ? `impairment loss ${fault.impairment.loss}`
+    : Object.values(fault).join(" ");
 }

@@ -33,7 +33,7 @@ async function openHost(): Promise<Host> {
   return host;
 }
 
-interface Verdict {
+interface AgentReport {
   readonly keepsItsPromises: boolean;
 }
 
@@ -45,10 +45,10 @@ describeInLab("an agent of the package resource-agents", () => {
   const write = (path: string, text: string): Promise<string> =>
     host.must(["sh", "-c", `mkdir -p "$(dirname ${path})" && cat > ${path}`], text);
   /** The result of `systole agents test`, or its output when it fails. */
-  async function tested(...words: readonly string[]): Promise<Verdict | string> {
+  async function tested(...words: readonly string[]): Promise<AgentReport | string> {
     const command = [process.execPath, LAUNCHER, "agents", "test", ...words, "--json"];
     const { code, stdout, stderr } = await host.run(command, "", REHEARSAL_TIMEOUT_MS);
-    return code === 0 ? (JSON.parse(stdout) as Verdict) : `exit ${String(code)}: ${stdout}${stderr}`;
+    return code === 0 ? (JSON.parse(stdout) as AgentReport) : `exit ${String(code)}: ${stdout}${stderr}`;
   }
   const PASSED = { keepsItsPromises: true };
 

@@ -18,7 +18,7 @@ describe("a transcript of a life", () => {
       expect(parseScene(sceneLines({ scene, seed }))).toEqual({ scene, seed });
     for (const fault of faults) expect(faultLine(parseFault(faultLine(fault)))).toBe(faultLine(fault));
     // A transcript leaves out `lateMs` if no frame is late.
-    const others = faults.filter(({ kind }) => kind !== "weather");
+    const others = faults.filter(({ kind }) => kind !== "impairment");
     expect(others.map((fault) => parseFault(faultLine(fault)))).toEqual(others);
   });
 
@@ -53,7 +53,7 @@ describe("a script with a mistake is refused with the line and the correct form"
     ["run 5", 'line 5: "5" is not a duration'],
     ["agent alpha nginx start explodes", "line 5: write: agent NODE RESOURCE"],
     ["switch alpha perhaps", "line 5: write: switch NODE works|fails"],
-    ["weather rain 30%", "line 5: write: weather fair"],
+    ["impairment rain 30%", "line 5: write: impairment none"],
   ])("%s", (line, message) => {
     expect(() => play(`${CLUSTER}${line}\n`, AUTHENTICATOR)).toThrow(message);
   });

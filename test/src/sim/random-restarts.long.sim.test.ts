@@ -10,11 +10,11 @@ function withRestarts(life: LifeInit, seed: number): LifeInit {
   const random = new Random(seed);
   const { nodes, deadMs, heartbeats = [] } = life.scene;
   const able = nodes.filter((name) => !heartbeats.includes(name));
-  const schedule = life.schedule.flatMap((misfortune) => {
-    if (able.length === 0 || random.chance(0.5)) return [misfortune];
+  const schedule = life.schedule.flatMap((timedFault) => {
+    if (able.length === 0 || random.chance(0.5)) return [timedFault];
     const afterMs = random.pick([1, 50, deadMs / 4, deadMs / 2, deadMs]);
     const fault = { kind: "replace", node: random.pick(able), afterMs } as const;
-    return [{ afterMs: Math.round(random.next() * deadMs), fault }, misfortune];
+    return [{ afterMs: Math.round(random.next() * deadMs), fault }, timedFault];
   });
   return { ...life, schedule };
 }

@@ -10,7 +10,7 @@ import type { EngineEffect, EngineInput } from "@systole/core/engine";
 import { type Period, SpanRecorder, spansIn } from "@systole/core/spans";
 import {
   type Complaints,
-  FAIR,
+  NO_IMPAIRMENT,
   type LifeInit,
   type Observer,
   Outages,
@@ -137,7 +137,7 @@ class SpanCheck implements Observer {
     const nodes = [...this.cluster.nodes.values()];
     const isBlind =
       network.cuts.size + failures.size > 0 ||
-      network.weather !== FAIR ||
+      network.impairment !== NO_IMPAIRMENT ||
       nodes.some(
         (node) =>
           node.powered &&

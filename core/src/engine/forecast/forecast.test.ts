@@ -3,18 +3,18 @@ import { Forecaster, type Picture } from "./forecast.js";
 
 const members = ["alpha", "bravo", "charlie"];
 const roll = { voters: {}, troubles: {}, silent: [] };
-const standpoint = { present: members, gaveWay: [], roll, unfenced: [], fenceFailures: [] };
+const localView = { present: members, gaveWay: [], roll, unfenced: [], fenceFailures: [] };
 
 function forecaster(voting: object, ...seenByBravo: readonly string[][]): Forecaster {
   const picture = {
     quorum: { members, isolation: "release", votings: [voting] },
-    standpoint: { ...standpoint, silence: undefined, node: "alpha" },
+    localView: { ...localView, silence: undefined, node: "alpha" },
     rules: { nodes: [], groups: [] },
     record: {},
     placer: {},
     views: [],
   };
-  const told = seenByBravo.map((present) => ({ node: "bravo", ...standpoint, present }));
+  const told = seenByBravo.map((present) => ({ node: "bravo", ...localView, present }));
   return new Forecaster(picture as unknown as Picture, undefined, told);
 }
 

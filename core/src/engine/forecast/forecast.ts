@@ -17,8 +17,8 @@ import { isMaintainedOn } from "../record/maintained.js";
 import type { CopyForecast, CopyLoss } from "../replication/forecast.js";
 import type { Work } from "../rules/allocation.js";
 import { groupNames, type Obstacle } from "../rules/situation.js";
-import type { Hindrance, Loss, Outlook, Placer } from "./outlook.js";
-import { goneAfter, prospectsOf, type Prospects, type QuorumRules, type Standpoint } from "./survivors.js";
+import type { Blocker, Loss, Outlook, Placer } from "./outlook.js";
+import { goneAfter, prospectsOf, type Prospects, type QuorumRules, type LocalView } from "./survivors.js";
 
 /** What only the host of the engine knows. */
 export interface HostFacts {
@@ -33,7 +33,7 @@ export interface HostFacts {
 /** The cluster at one moment, as one node sees it. */
 export interface Picture {
   readonly quorum: QuorumRules;
-  readonly standpoint: Standpoint;
+  readonly localView: LocalView;
   /** The nodes that are present, and may not serve now. Placement does not count on them. */
   readonly apart: readonly string[];
   readonly rules: PlacementRules;
@@ -59,10 +59,10 @@ export class Forecaster {
   readonly names: readonly string[];
   /** The nodes that serve each group now. */
   readonly served: ReadonlyMap<string, readonly string[]>;
-  readonly standpoint: Standpoint;
+  readonly localView: LocalView;
   /** A peer that reaches more nodes than this one. Only its forecast counts on them. */
   readonly betterPlaced: string | undefined;
-  private readonly standpoints: readonly Standpoint[];
+  private readonly localViews: readonly LocalView[];
   private readonly copyObstacles: readonly Obstacle[];
 
   constructor(
@@ -70,15 +70,15 @@ export class Forecaster {
     /** As `ReplicaDesk.forecast`. */
     private readonly copies?: (resource: string, loss: CopyLoss) => CopyForecast | undefined,
     /** Those of peers. The others are taken to see what this node sees. */
-    told: readonly Standpoint[] = [],
+    told: readonly LocalView[] = [],
   ) {
-    const { quorum, standpoint, rules, views } = picture;
-    const { present } = (this.standpoint = standpoint);
+    const { quorum, localView, rules, views } = picture;
+    const { present } = (this.localView = localView);
     const order = [...new Set([...rules.nodes.map(({ name }) => name), ...present])];
-    this.standpoints = order
+    this.localViews = order
       .filter((node) => present.includes(node))
-      .map((node) => told.find((one) => one.node === node) ?? presumed(standpoint, node));
-    const [widest = standpoint] = this.standpoints.toSorted(
+      .map((node) => told.find((one) => one.node === node) ?? presumed(localView, node));
+    const [widest = localView] = this.localViews.toSorted(
       (one, other) => other.present.length - one.present.length,
     );
     this.betterPlaced = widest.present.length > present.length ? widest.node : undefined;
@@ -98,7 +98,7 @@ export class Forecaster {
     const copies = this.names.map((name) => this.copiesAfter([{ how: "lost", name }], undefined));
     return [
       quorum,
-      this.standpoints.map(inFixedOrder),
+      this.localViews.map(inFixedOrder),
       rules,
       record.modes,
       record.wishes,
@@ -117,7 +117,7 @@ export class Forecaster {
       "group" in loss ? { ...loss, group: groupNames(rules.groups).get(loss.group) ?? loss.group } : loss,
     );
     const outcomes: (readonly GroupForecast[])[] = [];
-    const possible = prospectsOf(quorum, this.standpoints, asked);
+    const possible = prospectsOf(quorum, this.localViews, asked);
     const gone = goneAfter(asked);
     const mayReturn = possible.some(
       ({ noService, outcasts }) => !noService && apart.some((name) => ![...gone, ...outcasts].includes(name)),
@@ -126,9 +126,9 @@ export class Forecaster {
     const [first = []] = outcomes;
     if (outcomes.length === 1 && !mayReturn) return first;
     return first.map((forecast, index) => {
-      const worst = outcomes.map((all) => all[index] ?? forecast).find(({ hindrance }) => hindrance);
-      const why = `the nodes do not all reach each other, so perhaps ${worst?.hindrance?.why}`;
-      return worst === undefined ? forecast : { ...worst, hindrance: { cause: "uncertain", why } };
+      const worst = outcomes.map((all) => all[index] ?? forecast).find(({ blocker }) => blocker);
+      const why = `the nodes do not all reach each other, so perhaps ${worst?.blocker?.why}`;
+      return worst === undefined ? forecast : { ...worst, blocker: { cause: "uncertain", why } };
     });
   }
 
@@ -153,7 +153,7 @@ export class Forecaster {
       const known = forecasts.get(group);
       if (known !== undefined) return known;
       const servedBy = this.served.get(group) ?? [];
-      const { nodes: all = [], hindrance: unplaced, needs = [] } = placed.get(group) ?? {};
+      const { nodes: all = [], blocker: unplaced, needs = [] } = placed.get(group) ?? {};
       // Without a quorum nothing is placed anew.
       const frozen = servedBy.filter((node) => noStartOn.get(node)?.cause === "quorum");
       const nodes =
@@ -166,7 +166,7 @@ export class Forecaster {
       // The promotion of a group may need a group that starts after its copies.
       forecasts.set(group, { group, servedBy, nodes });
       const lost = copies.find((one) => one.group === group && one.nodes.length === 0);
-      const hindrance: Hindrance | undefined =
+      const blocker: Blocker | undefined =
         noService ??
         (lost && { cause: "copies", why: lost.why ?? "no replica could be promoted" }) ??
         unmet(
@@ -180,12 +180,12 @@ export class Forecaster {
             (nodes.every((node) => isMaintainedOn(node, group, record))
               ? notRestarted(lostHolder)
               : undefined)));
-      const isEarly = hindrance === undefined && isOnlyLoss(servedBy, losses) && takesEarly(group, nodes);
+      const isEarly = blocker === undefined && isOnlyLoss(servedBy, losses) && takesEarly(group, nodes);
       const forecast = {
         group,
         servedBy,
-        nodes: hindrance ? [] : nodes,
-        hindrance,
+        nodes: blocker ? [] : nodes,
+        blocker,
         mayLose: lost?.mayLose,
         ...(isEarly && { isEarly }),
       };
@@ -196,7 +196,7 @@ export class Forecaster {
   }
 
   /** Placement ignores the obstacle of a copy, such as a failed check with a weight. Clients may get no answer there all the same. */
-  private obstacleOn(nodes: readonly string[], group: string): Hindrance | undefined {
+  private obstacleOn(nodes: readonly string[], group: string): Blocker | undefined {
     const found = this.copyObstacles.filter((one) => one.group === group && nodes.includes(one.node));
     const [first] = found;
     if (first === undefined || found.length < nodes.length) return undefined;
@@ -204,12 +204,9 @@ export class Forecaster {
   }
 
   /** A node starts a group only when it learns that the groups before it run. */
-  private unheard(
-    { nodes, servedBy }: GroupForecast,
-    needs: readonly GroupForecast[],
-  ): Hindrance | undefined {
+  private unheard({ nodes, servedBy }: GroupForecast, needs: readonly GroupForecast[]): Blocker | undefined {
     const hears = (node: string, other: string): boolean =>
-      this.standpoints.find((one) => one.node === node)?.present.includes(other) !== false;
+      this.localViews.find((one) => one.node === node)?.present.includes(other) !== false;
     const need = needs.find(
       (one) =>
         one.nodes.length > 0 &&
@@ -249,14 +246,14 @@ function isOnlyLoss([owner]: readonly string[], [loss, ...others]: readonly Loss
   return loss?.how === "lost" && loss.name === owner && others.length === 0;
 }
 
-/** The standpoint of a peer that has told none: that of this node, but with a direct link to each peer. */
-function presumed(own: Standpoint, node: string): Standpoint {
+/** The local view of a peer that has told none: that of this node, but with a direct link to each peer. */
+function presumed(own: LocalView, node: string): LocalView {
   return node === own.node ? own : { ...own, node, relayed: undefined };
 }
 
-/** The same for the standpoint that a peer is taken to have, and for one that it has told. */
-function inFixedOrder(standpoint: Standpoint): unknown {
-  return Object.entries({ ...standpoint, present: standpoint.present.toSorted() })
+/** The same for the local view that a peer is taken to have, and for one that it has told. */
+function inFixedOrder(localView: LocalView): unknown {
+  return Object.entries({ ...localView, present: localView.present.toSorted() })
     .filter(([, value]) => value !== undefined)
     .toSorted(([one], [other]) => (one < other ? -1 : 1));
 }
@@ -267,19 +264,19 @@ function serves({ state, promotable, role, owner, copyOf, obstacles = [] }: Grou
 }
 
 /** `stays`: placement leaves the group where it runs. Maintenance may then keep it running without what it needs. */
-function unmet(needs: readonly GroupForecast[], stays: boolean): Hindrance | undefined {
-  const { group, hindrance } = needs.find((one) => one.hindrance) ?? {};
+function unmet(needs: readonly GroupForecast[], stays: boolean): Blocker | undefined {
+  const { group, blocker } = needs.find((one) => one.blocker) ?? {};
   // With an obstacle a group still runs, as a last resort.
-  return hindrance?.cause === "obstacle" || (stays && hindrance?.cause === "placement")
-    ? { cause: "uncertain", why: `it needs ${group}, which would stop because ${hindrance.why}` }
-    : hindrance;
+  return blocker?.cause === "obstacle" || (stays && blocker?.cause === "placement")
+    ? { cause: "uncertain", why: `it needs ${group}, which would stop because ${blocker.why}` }
+    : blocker;
 }
 
-function inMaintenance(nodes: readonly string[]): Hindrance {
+function inMaintenance(nodes: readonly string[]): Blocker {
   return { cause: "placement", why: `nothing is started on ${nodes.join(", ")} in maintenance` };
 }
 
-function notRestarted(lostHolder: string | undefined): Hindrance | undefined {
+function notRestarted(lostHolder: string | undefined): Blocker | undefined {
   const why = `it may stop until the lease of ${lostHolder} has ended, and nothing is started in maintenance`;
   return lostHolder === undefined ? undefined : { cause: "uncertain", why };
 }

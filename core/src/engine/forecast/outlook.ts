@@ -8,7 +8,7 @@ export type Loss =
   | { readonly how: "ban" | "ban-promotion"; readonly name: string; readonly group: string };
 
 /** Why no node would serve a group. */
-export interface Hindrance {
+export interface Blocker {
   /**
    * `placement`: the rules and the record leave no node. `obstacle`: only a fault of the other nodes does. `failed`: the group would be tried where
    * its last start has failed. `copies`: no copy could acknowledge commits with nothing lost. `uncertain`: it cannot be known beforehand.
@@ -22,7 +22,7 @@ export interface Outlook {
   /** The nodes that would serve it; of a promotable group those with a promoted copy. */
   readonly nodes: readonly string[];
   /** Set if there is none. */
-  readonly hindrance?: Hindrance | undefined;
+  readonly blocker?: Blocker | undefined;
   /** The groups without which it does not run. */
   readonly needs?: readonly string[];
 }
@@ -48,8 +48,8 @@ export interface Placer {
   place(supposed: Supposed): Work<ReadonlyMap<string, Outlook>>;
 }
 
-export function unserved(cause: Hindrance["cause"], why: string): Outlook {
-  return { nodes: [], hindrance: { cause, why } };
+export function unserved(cause: Blocker["cause"], why: string): Outlook {
+  return { nodes: [], blocker: { cause, why } };
 }
 
 export function failedOn(node: string): Outlook {
@@ -58,6 +58,6 @@ export function failedOn(node: string): Outlook {
 
 /** An operator may take the last node from a group. But it is refused if only a fault keeps the others from serving, which the operator may not know of. */
 export function refusalOf(group: string, outlook: Outlook | undefined): string | undefined {
-  if (outlook?.hindrance?.cause !== "obstacle") return undefined;
-  return `no other node can serve ${group} now, because ${outlook.hindrance.why}. To stop it all the same, run ${advised`systole disable ${group}`}`;
+  if (outlook?.blocker?.cause !== "obstacle") return undefined;
+  return `no other node can serve ${group} now, because ${outlook.blocker.why}. To stop it all the same, run ${advised`systole disable ${group}`}`;
 }

@@ -2,9 +2,9 @@
 import type { IsolationPolicy, VotingRule } from "../../ports/index.js";
 import { isMajority } from "../consensus/rules.js";
 import { type Promises, votesOf } from "../isolation/promises.js";
-import { rowFor, sightOf, type Verdict, verdictOfPings } from "../isolation/table.js";
+import { rowFor, sightOf, type QuorumVote, verdictOfPings } from "../isolation/table.js";
 import { nameOfVoter, quorumFor, type Roll } from "../record/voters.js";
-import type { Hindrance, Loss } from "./outlook.js";
+import type { Blocker, Loss } from "./outlook.js";
 
 /** What decides about the quorum of every node. */
 export interface QuorumRules {
@@ -17,7 +17,7 @@ export interface QuorumRules {
 }
 
 /** What only one node knows, because each has its own way to its peers, to a witness and to a fence device. Plain data. */
-export interface Standpoint {
+export interface LocalView {
   readonly node: string;
   /** That node, and the peers that it reaches. */
   readonly present: readonly string[];
@@ -41,13 +41,13 @@ export interface Standpoint {
 }
 
 /** `winner`: the node that would have the lease of a witness. */
-type Side = QuorumRules & Standpoint & { readonly winner: string | undefined };
+type Side = QuorumRules & LocalView & { readonly winner: string | undefined };
 
 interface Permissions {
   /** Set if every group would stop. */
-  readonly noService: Hindrance | undefined;
+  readonly noService: Blocker | undefined;
   /** Set if no further group could start. */
-  readonly noStart: Hindrance | undefined;
+  readonly noStart: Blocker | undefined;
   readonly whyNoRecord: string | undefined;
   /** The holder of the lease, if it is among the losses. All groups may stop until a survivor has the lease. */
   readonly lostHolder?: string | undefined;
@@ -58,7 +58,7 @@ export interface Prospects extends Omit<Permissions, "noStart" | "needsLease"> {
   /** Survivors that would stop their groups, while the others go on. */
   readonly outcasts: readonly string[];
   /** The survivors on which no further group could start. */
-  readonly noStarts: readonly (readonly [string, Hindrance])[];
+  readonly noStarts: readonly (readonly [string, Blocker])[];
 }
 
 /** The nodes and witnesses that no longer run. */
@@ -71,29 +71,29 @@ function namesOf(losses: readonly Loss[], ...ways: readonly Loss["how"][]): read
 }
 
 /**
- * `standpoints`: one of each node that is there. There are several results if survivors that do not reach each other would race for the lease of a
+ * `localViews`: one of each node that is there. There are several results if survivors that do not reach each other would race for the lease of a
  * witness, would each serve, or are about to fence each other.
  */
 export function prospectsOf(
   rules: QuorumRules,
-  before: readonly Standpoint[],
+  before: readonly LocalView[],
   losses: readonly Loss[],
 ): readonly Prospects[] {
   const gone = goneAfter(losses);
-  const standpoints = withoutRelays(before, gone);
-  const left = standpoints.filter(({ node }) => !gone.includes(node));
+  const localViews = withoutRelays(before, gone);
+  const left = localViews.filter(({ node }) => !gone.includes(node));
   const holder = holderAmong(left);
   const askers = left.filter(
-    (one) => permissionsOf({ ...rules, ...one, winner: undefined }, losses, standpoints).needsLease,
+    (one) => permissionsOf({ ...rules, ...one, winner: undefined }, losses, localViews).needsLease,
   );
   const rivals = askers
     .filter(({ present }) => askers.some(({ node }) => !present.includes(node)))
     .map(({ node }) => node);
   const winners = rivals.length === 0 ? [undefined] : rivals.includes(holder ?? "") ? [holder] : rivals;
-  const all = winners.flatMap((winner) => prospectsWith(winner, rules, standpoints, losses));
+  const all = winners.flatMap((winner) => prospectsWith(winner, rules, localViews, losses));
   const victims = left.flatMap(({ node }) => (left.some((one) => one.unfenced.includes(node)) ? node : []));
   if (victims.length === 0) return all;
-  const fenced = prospectsOf(rules, standpoints, [
+  const fenced = prospectsOf(rules, localViews, [
     ...losses,
     ...victims.map((name) => ({ how: "lost", name }) as const),
   ]);
@@ -101,12 +101,12 @@ export function prospectsOf(
 }
 
 /** Two nodes lose each other with the last node through which they are in touch. */
-function withoutRelays(standpoints: readonly Standpoint[], gone: readonly string[]): readonly Standpoint[] {
-  const cuts = standpoints.flatMap(({ node, relayed = [] }) => relayed.map((peer) => [node, peer]));
-  if (cuts.length === 0) return standpoints;
+function withoutRelays(localViews: readonly LocalView[], gone: readonly string[]): readonly LocalView[] {
+  const cuts = localViews.flatMap(({ node, relayed = [] }) => relayed.map((peer) => [node, peer]));
+  if (cuts.length === 0) return localViews;
   const isCut = (one: string, other: string): boolean =>
     cuts.some((cut) => cut.includes(one) && cut.includes(other));
-  return standpoints.map((one) => {
+  return localViews.map((one) => {
     const { node, present } = one;
     const isLost = (peer: string): boolean => {
       if (peer === node || !isCut(node, peer)) return false;
@@ -117,21 +117,21 @@ function withoutRelays(standpoints: readonly Standpoint[], gone: readonly string
   });
 }
 
-function holderAmong(standpoints: readonly Standpoint[]): string | undefined {
-  return standpoints.find(({ node, leaseHolder }) => leaseHolder === node)?.node;
+function holderAmong(localViews: readonly LocalView[]): string | undefined {
+  return localViews.find(({ node, leaseHolder }) => leaseHolder === node)?.node;
 }
 
 function prospectsWith(
   winner: string | undefined,
   rules: QuorumRules,
-  standpoints: readonly Standpoint[],
+  localViews: readonly LocalView[],
   losses: readonly Loss[],
 ): readonly Prospects[] {
   const gone = goneAfter(losses);
-  const reachOf = ({ present }: Standpoint): number => present.filter((name) => !gone.includes(name)).length;
+  const reachOf = ({ present }: LocalView): number => present.filter((name) => !gone.includes(name)).length;
   // A node whose last question was not answered does not know the holder.
-  const holder = holderAmong(standpoints);
-  const survivors = standpoints
+  const holder = holderAmong(localViews);
+  const survivors = localViews
     .filter(({ node }) => !gone.includes(node))
     .toSorted((one, other) => reachOf(other) - reachOf(one))
     .map((one) => ({
@@ -139,7 +139,7 @@ function prospectsWith(
       ...permissionsOf(
         { ...rules, ...one, leaseHolder: one.leaseHolder ?? holder, winner },
         losses,
-        standpoints,
+        localViews,
       ),
     }));
   // As in `coordinatorOf`.
@@ -168,16 +168,16 @@ function prospectsWith(
   });
 }
 
-const NO_NODE: Hindrance = { cause: "placement", why: "no other node is online" };
+const NO_NODE: Blocker = { cause: "placement", why: "no other node is online" };
 
-function permissionsOf(side: Side, losses: readonly Loss[], standpoints: readonly Standpoint[]): Permissions {
+function permissionsOf(side: Side, losses: readonly Loss[], localViews: readonly LocalView[]): Permissions {
   const { isolation } = side;
   const [gone, deleted] = [goneAfter(losses), namesOf(losses, "deleted")];
   const members = side.members.filter((name) => !deleted.includes(name));
   const present = new Set(side.present);
   const left = members.filter((name) => present.has(name) && !gone.includes(name));
   const stopped = namesOf(losses, "stopped");
-  const answerWith = (nodes: readonly string[], promises: Promises): QuorumVerdict =>
+  const answerWith = (nodes: readonly string[], promises: Promises): QuorumOutcome =>
     answerTo(votesOf(nodes, promises), members, gone, side);
   // Nodes stop before the other losses happen.
   const staying = members.filter((name) => present.has(name) && !stopped.includes(name));
@@ -187,7 +187,7 @@ function permissionsOf(side: Side, losses: readonly Loss[], standpoints: readonl
     isolation === "release" && (isOutvoted || answerWith(left, before).verdict === "unreachable");
   // A node gives way to all that it reaches, which may be more than this side does.
   const heirsOf = (name: string): readonly string[] =>
-    (standpoints.find(({ node }) => node === name)?.present ?? members).filter(
+    (localViews.find(({ node }) => node === name)?.present ?? members).filter(
       (one) => members.includes(one) && !stopped.includes(one),
     );
   const promises = [...before, ...(givesWay ? stopped : []).map((name) => [name, heirsOf(name)] as const)];
@@ -211,7 +211,7 @@ function permissionsOf(side: Side, losses: readonly Loss[], standpoints: readonl
   const lostHolder = needsLease
     ? namesOf(losses, "lost", "stopped").find((name) => name === side.leaseHolder)
     : undefined;
-  const mayStrand: Hindrance | undefined =
+  const mayStrand: Blocker | undefined =
     noRecord !== undefined && lostHolder !== undefined
       ? { cause: "uncertain", why: `${lostHolder} has the lease, and ${noRecord}` }
       : undefined;
@@ -225,8 +225,8 @@ function permissionsOf(side: Side, losses: readonly Loss[], standpoints: readonl
   };
 }
 
-interface QuorumVerdict {
-  readonly verdict: Verdict;
+interface QuorumOutcome {
+  readonly verdict: QuorumVote;
   /** The reason, if that is no grant. */
   readonly why: string;
   /** A witness would be asked, and answer. */
@@ -239,14 +239,14 @@ function answerTo(
   members: readonly string[],
   gone: readonly string[],
   { votings, roll, silence, pinged, winner }: Side,
-): QuorumVerdict {
+): QuorumOutcome {
   if (votings.length === 0) return { verdict: verdictOfPings(pinged, "none"), why: "no ping node answers" };
   const lack = `${left.join(", ")} would have no quorum`;
   const hasVote = (name: string): boolean =>
     left.includes(name) ||
     gone.includes(name) ||
     Object.keys(roll.voters).some((id) => nameOfVoter(id) === name);
-  const ofService = (witnesses: readonly string[] = []): QuorumVerdict => {
+  const ofService = (witnesses: readonly string[] = []): QuorumOutcome => {
     if (winner !== undefined && !left.includes(winner))
       return { verdict: "denied", why: `${lack}: ${winner} would have the lease` };
     const silent = witnesses.filter((name) => gone.includes(name) || roll.silent.includes(name));
@@ -260,18 +260,18 @@ function answerTo(
       isLease: answers && witnesses.length > 0,
     };
   };
-  const answers = votings.map((voting): QuorumVerdict => {
+  const answers = votings.map((voting): QuorumOutcome => {
     const verdict = voting && quorumFor(left, voting.shrinks ? members.filter(hasVote) : members, voting);
     return verdict === "granted" || verdict === "denied"
       ? { verdict, why: lack }
       : ofService(voting?.witnesses);
   });
-  const first = (wanted: Verdict) => answers.find(({ verdict }) => verdict === wanted);
+  const first = (wanted: QuorumVote) => answers.find(({ verdict }) => verdict === wanted);
   const isLease = answers.some((one) => one.isLease);
   return { ...(first("denied") ?? first("unreachable") ?? { verdict: "granted", why: lack }), isLease };
 }
 
-function unfenced(side: Side, lost: readonly string[], deleted: readonly string[]): Hindrance | undefined {
+function unfenced(side: Side, lost: readonly string[], deleted: readonly string[]): Blocker | undefined {
   const waiting = side.unfenced.find((name) => !deleted.includes(name));
   const why =
     waiting === undefined

@@ -22,7 +22,7 @@ import {
   sightOf,
   type Situation,
   type Take,
-  type Verdict,
+  type QuorumVote,
   verdictOfPings,
 } from "./table.js";
 
@@ -261,7 +261,7 @@ export class IsolationWatch {
     return { policy: this.init.isolation, rule, serves, why, quorum: this.poll?.said() ?? [] };
   }
 
-  private verdict(seen: Seen, nowMs: number): Verdict {
+  private verdict(seen: Seen, nowMs: number): QuorumVote {
     if (this.poll !== undefined) {
       const verdict = this.poll.verdict(nowMs);
       // While nodes are heard for which the quorum was not asked, a denial does not count. Otherwise a single lost frame could stop groups when a

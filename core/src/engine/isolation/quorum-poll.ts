@@ -1,7 +1,7 @@
 // Asks the quorum repeatedly while a node is silent, and tracks how long each answer is valid.
 import type { NamedQuorumAnswer, PolicyOutput, QuorumAnswer } from "../../ports/index.js";
 import { LIMITS } from "../limits.js";
-import type { Verdict } from "./table.js";
+import type { QuorumVote } from "./table.js";
 
 export interface QuorumPollInit {
   readonly self: string;
@@ -126,7 +126,7 @@ export class QuorumPoll {
    * A denial is valid until there is a grant or this node hears its peers again, even if the quorum stops answering. A grant is valid until it
    * expires; one without an expiry time for deadtime, within which it is renewed.
    */
-  verdict(nowMs: number): Verdict {
+  verdict(nowMs: number): QuorumVote {
     if (this.denied) return "denied";
     if (nowMs < this.grantedUntilMs) return "granted";
     const patient = this.wantedSinceMs === undefined || nowMs < this.wantedSinceMs + this.patientForMs;

@@ -6,7 +6,7 @@ import type { IsolationPolicy } from "../../ports/index.js";
 export type Sight = "all" | "some" | "none" | "left";
 
 /** The answer of the quorum. `none`: no quorum is configured. `asked`: it has not answered yet. */
-export type Verdict = "none" | "asked" | "granted" | "denied" | "unreachable";
+export type QuorumVote = "none" | "asked" | "granted" | "denied" | "unreachable";
 
 /** `peers`: those that count. `haveGivenWay`: others have left, and do not. */
 export function sightOf(peers: number, heard: number, haveGivenWay: boolean): Sight {
@@ -15,7 +15,7 @@ export function sightOf(peers: number, heard: number, haveGivenWay: boolean): Si
 }
 
 /** Without a quorum, a ping node only shows whether this node is isolated. `pinged`: undefined if there is none. */
-export function verdictOfPings(pinged: boolean | undefined, sight: Sight): Verdict {
+export function verdictOfPings(pinged: boolean | undefined, sight: Sight): QuorumVote {
   if (pinged === undefined || sight === "some") return "none";
   return pinged ? "granted" : "unreachable";
 }
@@ -27,7 +27,7 @@ export interface Situation {
    */
   readonly self: "present" | "returned" | "gave-way" | "lapsed";
   readonly sight: Sight;
-  readonly quorum: Verdict;
+  readonly quorum: QuorumVote;
   /** `lost`: none of the interfaces to the cluster has a link. */
   readonly carrier: "up" | "lost";
   readonly isolation: IsolationPolicy;

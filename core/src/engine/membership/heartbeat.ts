@@ -236,7 +236,7 @@ class HeartbeatMembership implements MembershipMachine {
   }
 
   /** Returns false when the message was sent before the node restarted or died. */
-  private acceptLife(node: NodeRecord, verdict: LifeVerdict, generation: number, now: Instant): boolean {
+  private acceptLife(node: NodeRecord, verdict: LifeCheck, generation: number, now: Instant): boolean {
     switch (verdict.kind) {
       case "same":
         return true;
@@ -396,7 +396,7 @@ class Joining {
 /**
  * Relation of a message to the restarts of its sender. A node's generation grows at each start, so messages from before a restart can be recognised.
  */
-type LifeVerdict =
+type LifeCheck =
   /** Sent since the node's last known start. */
   | { readonly kind: "same" }
   /** The node has restarted. `unnoticed`: it was never found dead. */
@@ -409,7 +409,7 @@ type LifeVerdict =
   | { readonly kind: "replayed" };
 
 /** Compares the generation of a message with the known one. Only a `status` can announce a restart or a return. */
-function judgeLife(node: NodeRecord, generation: number, sequence: number, isStatus: boolean): LifeVerdict {
+function judgeLife(node: NodeRecord, generation: number, sequence: number, isStatus: boolean): LifeCheck {
   if (generation < node.generation) return { kind: "replayed" };
   if (generation > node.generation) {
     if (!isStatus) return { kind: "stale" };
@@ -421,7 +421,7 @@ function judgeLife(node: NodeRecord, generation: number, sequence: number, isSta
 }
 
 /** What a peer's `status` says: its state, its program, the deadtime that it asks for, and whether it was late. */
-interface StatusVerdict {
+interface StatusCheck {
   /** Undefined: the state is unknown to this version. */
   readonly state: "up" | "active" | undefined;
   readonly dialect: NodeView["dialect"];
@@ -437,7 +437,7 @@ function judgeStatus(
   message: Message,
   nowMs: number,
   timings: MembershipTimings,
-): StatusVerdict {
+): StatusCheck {
   const events: EngineEvent[] = [];
   const silentMs = node.heardAtMs === undefined ? 0 : nowMs - node.heardAtMs;
   if (node.isLive() && silentMs > timings.warnMs) {

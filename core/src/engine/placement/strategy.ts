@@ -156,11 +156,11 @@ export abstract class PlacementStrategy implements RecordFacts {
     return members && Object.keys(members);
   }
 
-  /** Adds the facts of placement and of the record to those of the `standpoint`. */
+  /** Adds the facts of placement and of the record to those of the `localView`. */
   picture(
     groups: Owned["groups"],
     world: World,
-    standpoint: Omit<Picture["standpoint"], "node" | "present" | "roll">,
+    localView: Omit<Picture["localView"], "node" | "present" | "roll">,
   ): Omit<Picture, "quorum" | "early" | "views"> {
     // A peer without a quorum of its own still counts for that of this node.
     const peers = world.peers.flatMap((peer) =>
@@ -168,7 +168,7 @@ export abstract class PlacementStrategy implements RecordFacts {
     );
     const [present, roll] = [[world.self, ...peers], this.keeper.roll()];
     return {
-      standpoint: { ...standpoint, node: world.self, present, roll },
+      localView: { ...localView, node: world.self, present, roll },
       apart: peers.filter((name) => !reachedAmong(world.peers).includes(name)),
       rules: this.rules,
       record: this.record(),

@@ -29,16 +29,16 @@ import {
   ROLL_CALL_MESSAGE,
   type RecordMessage,
   recordMessage,
-  type Verdict,
+  type ChangeAnswer,
   verdictMessage,
 } from "./record-messages.js";
 import type { RecordStatus } from "./record-status.js";
 import { entryOf } from "./settings.js";
-import type { Surroundings } from "./surroundings.js";
+import type { RecordContext } from "./record-context.js";
 
 /** The parts that both ways to agree work on. */
 export interface RecordParts {
-  readonly around: Surroundings;
+  readonly around: RecordContext;
   readonly copy: OwnCopy;
   readonly own: OwnChanges;
   readonly judge: Judge;
@@ -56,7 +56,7 @@ export class ByMerging {
   /** By peer: the last version that it has sent, which is not requested again. */
   private readonly received = new Map<string, RecordStamp>();
   private readonly requests = new Map<string, Asked>();
-  private readonly verdicts = new Map<string, { readonly id: ChangeId; readonly verdict: Verdict }>();
+  private readonly verdicts = new Map<string, { readonly id: ChangeId; readonly verdict: ChangeAnswer }>();
   /** Nodes that were sent the record since this node became the coordinator. */
   private readonly shown = new Set<string>();
 
@@ -200,14 +200,14 @@ export class ByMerging {
   private write(filesAgree: boolean, nowMs: number): void {
     const { around, copy, own, emit } = this.init;
     const before = copy.kept;
-    const hindrance = this.hindrance();
+    const blocker = this.blocker();
     const draft = new Draft(
       before,
       around,
-      hindrance === undefined ? this.judge : () => ({ refused: hindrance }),
+      blocker === undefined ? this.judge : () => ({ refused: blocker }),
     );
-    if (hindrance === undefined) draft.endWishes(copy);
-    if (hindrance === undefined && filesAgree && before.record.members !== undefined) draft.followFiles();
+    if (blocker === undefined) draft.endWishes(copy);
+    if (blocker === undefined && filesAgree && before.record.members !== undefined) draft.followFiles();
     for (const asked of this.requests.values()) if (this.isDue(asked)) this.answer(asked, draft);
     this.requests.clear();
     for (let next = own.next(); next !== undefined && this.isDue(next); next = own.next()) {
@@ -260,7 +260,7 @@ export class ByMerging {
     }
   }
 
-  private hindrance(): string | undefined {
+  private blocker(): string | undefined {
     const { around, copy } = this.init;
     const [node] = [...this.unreadable].find(([, stamp]) => isLater(stamp, copy.stamp())) ?? [];
     return node && `${around.self} coordinates and cannot read the record of ${node}: ${WRITTEN_LATER}`;

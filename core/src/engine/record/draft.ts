@@ -8,7 +8,7 @@ import { type ChangeId, isSame, type KeptRecord, nextVersion } from "./kept-reco
 import type { OwnCopy } from "./own-copy.js";
 import { readChange } from "./read-record.js";
 import { changeText } from "./record-words.js";
-import type { Surroundings } from "./surroundings.js";
+import type { RecordContext } from "./record-context.js";
 
 /** Returns the change in the form in which it is recorded, for example with a group's name instead of a resource's, or why it is refused. */
 export type Judge = (
@@ -34,7 +34,7 @@ export class Draft {
 
   constructor(
     public kept: KeptRecord,
-    private readonly around: Surroundings,
+    private readonly around: RecordContext,
     private readonly judge: Judge,
   ) {}
 

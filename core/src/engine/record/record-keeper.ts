@@ -29,7 +29,7 @@ import { type Receipt, RecordDisk } from "./record-disk.js";
 import { readRecordMessage } from "./record-messages.js";
 import type { PeerRecord, RecordStatus } from "./record-status.js";
 import { byName, entryOf, sameData } from "./settings.js";
-import { type Situation, Surroundings } from "./surroundings.js";
+import { type Situation, RecordContext } from "./record-context.js";
 import { nameOfVoter, readVotingRule, type Roll, voterId } from "./voters.js";
 
 export interface RecordKeeperInit extends Pick<
@@ -50,7 +50,7 @@ const LIFE_CHARACTERS = 10;
 export class RecordKeeper {
   private readonly copy = new OwnCopy();
   private readonly disk = new RecordDisk();
-  private readonly around: Surroundings;
+  private readonly around: RecordContext;
   private readonly own: OwnChanges;
   private readonly merging: ByMerging;
   private readonly consensus: ByConsensus;
@@ -65,7 +65,7 @@ export class RecordKeeper {
 
   constructor(private readonly init: RecordKeeperInit) {
     const { self, timeoutMs, emit, judge, restored, entropy = "", voting } = init;
-    this.around = new Surroundings(self);
+    this.around = new RecordContext(self);
     this.own = new OwnChanges({ timeoutMs });
     const parts = { around: this.around, copy: this.copy, own: this.own, judge, emit };
     const sorted = voting && {

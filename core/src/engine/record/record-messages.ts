@@ -19,7 +19,7 @@ import {
 } from "./kept-record.js";
 
 /** The answer to a requested change. A change that was made needs none, because the new version of the record contains it. */
-export type Verdict =
+export type ChangeAnswer =
   | { readonly kind: "refused"; readonly reason: string }
   /** The change has no effect on the record with this stamp. */
   | { readonly kind: "so-already"; readonly stamp: RecordStamp };
@@ -34,7 +34,7 @@ export type RecordMessage =
       readonly change: unknown;
       readonly after: string | undefined;
     }
-  | { readonly kind: "verdict"; readonly id: ChangeId; readonly verdict: Verdict };
+  | { readonly kind: "verdict"; readonly id: ChangeId; readonly verdict: ChangeAnswer };
 
 const TYPE = "systole_record";
 
@@ -69,7 +69,7 @@ export function changeMessage(id: ChangeId, change: RecordChange, after?: string
 const changeTexts = new WeakMap<RecordChange, string>();
 const changeText = (change: RecordChange): string => changeTexts.getOrInsertComputed(change, asciiJson);
 
-export function verdictMessage(id: ChangeId, verdict: Verdict): Message {
+export function verdictMessage(id: ChangeId, verdict: ChangeAnswer): Message {
   return textMessage({ t: TYPE, is: "verdict", ...idFields(id), verdict: asciiJson(verdict) });
 }
 
@@ -84,7 +84,7 @@ export function readRecordMessage(message: Message): RecordMessage | undefined {
   if (id === undefined) return undefined;
   if (kind === "change")
     return { kind, id, change: jsonIn(message, "change"), after: textField(message, "after") };
-  const verdict = kind === "verdict" ? ifValid(readVerdict, jsonIn(message, "verdict")) : undefined;
+  const verdict = kind === "verdict" ? ifValid(readChangeAnswer, jsonIn(message, "verdict")) : undefined;
   return verdict === undefined ? undefined : { kind: "verdict", id, verdict };
 }
 
@@ -111,4 +111,7 @@ function readId(message: Message): ChangeId | undefined {
   return life === undefined || !Number.isSafeInteger(number) ? undefined : { life, number };
 }
 
-const readVerdict = variant<Verdict>({ refused: { reason: text }, "so-already": { stamp: readStamp } });
+const readChangeAnswer = variant<ChangeAnswer>({
+  refused: { reason: text },
+  "so-already": { stamp: readStamp },
+});

@@ -50,22 +50,22 @@ export function latestKnown(facts: Facts): Ledger {
 
 export const CANNOT_SAVE = "cannot write to its state directory";
 
-type Surroundings = Pick<Facts, "peers" | "hasConsensus" | "hasFencing">;
+type AgreementFacts = Pick<Facts, "peers" | "hasConsensus" | "hasFencing">;
 
 /** Whether the nodes can agree while one is missing. Otherwise a standby never takes over by itself. */
-export function canAgreeWithoutOne({ hasConsensus, hasFencing, peers }: Surroundings): boolean {
+export function canAgreeWithoutOne({ hasConsensus, hasFencing, peers }: AgreementFacts): boolean {
   return hasConsensus || (hasFencing && peers.length === 1);
 }
 
 /**
  * A fenced node has lost its memory of this one, so it cannot excuse this one in turn before it has heard all that was decided without it.
  */
-function isExcused({ report, isFenced }: Peer, { hasFencing, peers }: Surroundings): boolean {
+function isExcused({ report, isFenced }: Peer, { hasFencing, peers }: AgreementFacts): boolean {
   return report === undefined && isFenced && hasFencing && peers.length === 1;
 }
 
 /** Why this node cannot begin an election now. Undefined: it can. */
-export function whyNoElection(facts: Surroundings): string | undefined {
+export function whyNoElection(facts: AgreementFacts): string | undefined {
   const missing = facts.peers.filter((peer) => peer.report === undefined && !isExcused(peer, facts));
   if (facts.hasConsensus) return undefined;
   const unable = heardPeers(facts).find(({ report }) => report.cannotSave);

@@ -254,7 +254,7 @@ function refusalToVacate(
 ): string | undefined {
   const { rules, state } = changed;
   const situation = situationOf(rules, state);
-  if (!hasHindrances(situation)) return undefined;
+  if (!hasBlockers(situation)) return undefined;
   const { instances } = finished(placing(rules, state));
   const stays = whyItStays(changed, of, instances);
   if (stays !== undefined) return stays;
@@ -269,7 +269,7 @@ function refusalToVacate(
 }
 
 /** Without any, the groups need not be placed in order to judge a change, which takes long with many. */
-function hasHindrances(situation: Situation): boolean {
+function hasBlockers(situation: Situation): boolean {
   const { obstacles = [], nodes, running } = situation.state;
   if (obstacles.length > 0 || nodes.some(({ standing }) => standing === "unreachable")) return true;
   return running.some((one) => isLeftAlone(one, situation));
@@ -279,7 +279,7 @@ function hasHindrances(situation: Situation): boolean {
 function whyItStays(
   { rules, state, record }: Changed,
   of: { readonly group?: string; readonly node?: string },
-  instances = hasHindrances(situationOf(rules, state)) ? finished(placing(rules, state)).instances : [],
+  instances = hasBlockers(situationOf(rules, state)) ? finished(placing(rules, state)).instances : [],
 ): string | undefined {
   for (const { group, node, leftAlone, why } of instances) {
     const isMeant = group === (of.group ?? group) && node === (of.node ?? node);

@@ -30,14 +30,14 @@ async function script(
 const run = (...args: string[]): Promise<number> =>
   runCommandLine(machine, ["agents", ...args, "--ha-dir", haDir], terminal);
 
-interface Verdict {
+interface AgentReport {
   readonly keepsItsPromises: boolean;
   readonly refused?: string;
   readonly steps: readonly { readonly name: string; readonly kept: boolean; readonly reason: string }[];
 }
-async function verdictOn(name: string): Promise<readonly [exitCode: number, verdict: Verdict]> {
+async function verdictOn(name: string): Promise<readonly [exitCode: number, verdict: AgentReport]> {
   const exitCode = await run("test", `heartbeat:${name}`, "--json", "--timeout", "5");
-  return [exitCode, JSON.parse(terminal.written.out) as Verdict];
+  return [exitCode, JSON.parse(terminal.written.out) as AgentReport];
 }
 
 it("`list` shows the agents by class, or only one class", async () => {
@@ -113,7 +113,7 @@ it.each([
 it("`test --promote` fails for an agent that cannot promote", async () => {
   await script("good");
   expect(await run("test", "heartbeat:good", "--promote", "--json")).toBe(1);
-  const { steps } = JSON.parse(terminal.written.out) as Verdict;
+  const { steps } = JSON.parse(terminal.written.out) as AgentReport;
   const failed = steps.filter(({ kept }) => !kept);
   expect(failed).toMatchObject([{ name: "promote", reason: "error: the agent cannot promote resources" }]);
   expect(steps.at(-1)).toMatchObject({ name: "status", kept: true });
@@ -132,7 +132,7 @@ it("`test` does not touch a resource that is already running", async () => {
 it("`test` ends a step at its time limit", async () => {
   await script("hangs", { start: "sleep 60" });
   const exitCode = await run("test", "heartbeat:hangs", "--json", "--timeout", "1");
-  const { steps } = JSON.parse(terminal.written.out) as Verdict;
+  const { steps } = JSON.parse(terminal.written.out) as AgentReport;
   expect(exitCode).toBe(1);
   expect(steps[1]).toMatchObject({ name: "start", kept: false, reason: expect.stringContaining("timeout") });
   expect(steps.at(-1)).toMatchObject({ name: "status", kept: true });

@@ -9,8 +9,8 @@ import { factsOf, type MachineFacts } from "../../node/config/machine-facts.js";
 import { readConfig } from "../../node/config/read-config.js";
 import { lookupOn, resolveResource, type Resolution } from "../../node/config/resolve-resource.js";
 import { loadPlugin } from "../../node/plugins/load-plugins.js";
-import { namedPluginsOf, pluginAgentsOf } from "../../node/plugins/lone-providers.js";
-import { loneServices } from "../../node/plugins/lone-services.js";
+import { namedPluginsOf, pluginAgentsOf } from "../../node/plugins/standalone-providers.js";
+import { standaloneServices } from "../../node/plugins/standalone-services.js";
 
 export interface LocalAgentsOptions {
   readonly haDir: string;
@@ -31,7 +31,11 @@ export async function localAgents(
   const configured = draft === undefined ? [] : await namedPluginsOf(machine, draft);
   const plugins = [...new Map([...builtIn, ...configured].map((one) => [one.plugin.name, one])).values()];
   return {
-    providers: await composeAlone(port, { plugins, runtime: "node", hostServices: loneServices(machine) }),
+    providers: await composeAlone(port, {
+      plugins,
+      runtime: "node",
+      hostServices: standaloneServices(machine),
+    }),
     pluginAgents: await pluginAgentsOf(machine, draft),
   };
 }

@@ -13,7 +13,7 @@ import {
 } from "../../kit/terminal.js";
 import { timeLimit } from "../../kit/time.js";
 import { nativeAgent } from "../../node/config/resolve-resource.js";
-import { whileStarted } from "../../node/plugins/lone-providers.js";
+import { whileStarted } from "../../node/plugins/standalone-providers.js";
 import { AGENT_CLASSES } from "./agent-classes.js";
 import { localAgents, resourceOf, type LocalAgentsOptions } from "./compose-agents.js";
 

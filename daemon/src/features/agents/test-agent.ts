@@ -12,7 +12,7 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { sanitize, paint, wrappedText, type Output, type Terminal, jsonText } from "../../kit/terminal.js";
 import { timeLimit } from "../../kit/time.js";
-import { whileStarted } from "../../node/plugins/lone-providers.js";
+import { whileStarted } from "../../node/plugins/standalone-providers.js";
 import { localAgents, resourceOf, type LocalAgentsOptions } from "./compose-agents.js";
 
 type Verb = "start" | "stop" | "status" | "promote" | "demote";
@@ -142,7 +142,7 @@ export interface TestAgentOptions extends LocalAgentsOptions {
 /** A promotable resource with two copies, of which one is promoted. */
 const COPIES = { clone: { copies: 2, perNode: 1, instance: 0 }, promotable: { copies: 2, promoted: 1 } };
 
-interface Verdict {
+interface AgentReport {
   readonly resource: string;
   readonly resolvesTo: string;
   readonly keepsItsPromises: boolean;
@@ -186,7 +186,7 @@ async function judge(
   options: TestAgentOptions,
   out: Output,
   signal: AbortSignal,
-): Promise<Omit<Verdict, "resource" | "resolvesTo">> {
+): Promise<Omit<AgentReport, "resource" | "resolvesTo">> {
   const { agent, resource } = subject;
   const timeoutMs = options.timeout * 1000;
   const problems = await agent.validate(resource, timeLimit(machine.clock, timeoutMs, signal));
@@ -233,7 +233,7 @@ function caseRow({ id, name, outcome, reason }: CaseResult, out: Output): string
   return `  ${mark}  ${id.padEnd(22)} ${name}\n${reason === undefined ? "" : wrappedText(reason, "      ")}`;
 }
 
-function conclusion({ refused, problems, keepsItsPromises, steps }: Verdict, out: Output): string {
+function conclusion({ refused, problems, keepsItsPromises, steps }: AgentReport, out: Output): string {
   const listed = problems.map((problem) => wrappedText(`- ${problem}`, "  ")).join("");
   if (refused !== undefined) {
     return `${paint(out, "red", "Not tested")}: ${sanitize(refused)}.\n${listed}`;

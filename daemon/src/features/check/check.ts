@@ -9,7 +9,7 @@ import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
 import { resourceRisks } from "../../node/config/resource-risks.js";
-import { agentsOf } from "../../node/plugins/lone-providers.js";
+import { agentsOf } from "../../node/plugins/standalone-providers.js";
 import {
   misencodedSecrets,
   missingSecrets,

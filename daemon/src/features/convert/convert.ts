@@ -72,14 +72,14 @@ export async function convertFiles(
       "--to-heartbeat takes no files; give the directory of systole.yaml with --ha-dir",
       terminal,
     );
-  const { readSource, surroundingsOf } = await import("./sources.js");
-  const surroundings = surroundingsOf(machine, options, facts);
-  if (typeof surroundings === "string") return wrongUsage(surroundings, terminal);
+  const { readSource, contextOf } = await import("./sources.js");
+  const context = contextOf(machine, options, facts);
+  if (typeof context === "string") return wrongUsage(context, terminal);
   try {
     const { files, notes } = await firstConversion(
       machine,
       paths.map((path) => readSource(machine.files, path)),
-      surroundings,
+      context,
     );
     // Other nodes may use an existing key already.
     const hasKey = options.out !== undefined && machine.files.blocking.exists(join(options.out, KEY_FILE));

@@ -41,7 +41,7 @@ export interface SourceOptions {
 }
 
 /** Returns a message if an option is wrong. */
-export function surroundingsOf(
+export function contextOf(
   machine: Machine,
   options: SourceOptions,
   facts: MachineFacts,

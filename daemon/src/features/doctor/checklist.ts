@@ -8,7 +8,7 @@ import { DATABASE, DISK, SERVICE_AGENTS } from "../../node/config/known-services
 import { lacksThirdVote } from "../../node/config/quorum-sentence.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
 import { typeOf } from "../../node/config/resource-risks.js";
-import { agentsOf } from "../../node/plugins/lone-providers.js";
+import { agentsOf } from "../../node/plugins/standalone-providers.js";
 import { isProblem, newFinding } from "../../node/problems/problems.js";
 import type { Finding } from "./daemon-findings.js";
 

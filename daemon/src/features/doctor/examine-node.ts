@@ -13,7 +13,7 @@ import { selfName } from "../../node/config/self-name.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { PeerAlert } from "../../node/peers/cluster-status.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { checksOf, type NamedCheck } from "../../node/plugins/lone-providers.js";
+import { checksOf, type NamedCheck } from "../../node/plugins/standalone-providers.js";
 import { resourceRemarks } from "../../node/plugins/plugin-problems.js";
 import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { alertsIn } from "../../node/status/alerts.js";

@@ -4,7 +4,7 @@ import { INTERFACE_NAME, NODE_NAME } from "../../node/config/cluster-settings.js
 import { WEB_SERVER } from "../../node/config/known-services.js";
 import { parseAddressResource } from "../../node/config/resolve-resource.js";
 import { PRESET_NAMES, type PresetName } from "../../node/config/timings.js";
-import type { Proposal } from "../../node/plugins/lone-setup.js";
+import type { Proposal } from "../../node/plugins/standalone-setup.js";
 import type { CloudAnswer } from "./cloud.js";
 
 export const NOT_EVERYWHERE =

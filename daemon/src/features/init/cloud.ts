@@ -6,7 +6,7 @@ import type { Machine } from "../../kit/machine.js";
 import { timeLimit, pause } from "../../kit/time.js";
 import { inline } from "../../kit/yaml-text.js";
 import { optionValue } from "../../kit/yaml-text.js";
-import { builtInCloud } from "../../node/plugins/lone-providers.js";
+import { builtInCloud } from "../../node/plugins/standalone-providers.js";
 
 export interface CloudOptions {
   readonly haDir: string;

@@ -7,7 +7,7 @@ import { pause } from "../../kit/time.js";
 import { writtenGroup, runsEverywhere } from "../../node/config/written-groups.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { requestOperation } from "../../node/control/operate.js";
-import { managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
+import { managedIn, type ManagedResource } from "../../node/plugins/standalone-setup.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { runsWithOlderFiles } from "../../node/service-files/losses.js";
 import { reachabilityOf } from "../../node/peers/reachability.js";

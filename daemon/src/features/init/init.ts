@@ -13,7 +13,7 @@ import { isGuest, factsOf, type MachineFacts } from "../../node/config/machine-f
 import { selfName } from "../../node/config/self-name.js";
 import type { PresetName } from "../../node/config/timings.js";
 import { DEFAULT_WATCHDOG } from "../../node/config/watchdog-config.js";
-import { agentAndInstance, agentCalled, proposalsFor } from "../../node/plugins/lone-setup.js";
+import { agentAndInstance, agentCalled, proposalsFor } from "../../node/plugins/standalone-setup.js";
 import { loadFounding, type Outcome } from "../nodes/index.js";
 import {
   clusterNameFor,

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { inline, keyText } from "../../kit/yaml-text.js";
-import type { Proposal } from "../../node/plugins/lone-setup.js";
+import type { Proposal } from "../../node/plugins/standalone-setup.js";
 
 const SECRET_BYTES = 32;
 const KEYS = ["plugins", "groups", "constraints", "resources"] as const;

@@ -3,7 +3,7 @@ import { type ClusterModel, specOf } from "@systole/core";
 import type { Machine } from "../../kit/machine.js";
 import { timeLimit } from "../../kit/time.js";
 import { SERVICE_AGENTS } from "../../node/config/known-services.js";
-import { agentsOf } from "../../node/plugins/lone-providers.js";
+import { agentsOf } from "../../node/plugins/standalone-providers.js";
 
 export const WARM_LINE =
   "warm: true # the next node runs the services already, and lacks only the virtual IP";

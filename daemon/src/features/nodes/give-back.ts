@@ -12,7 +12,7 @@ import { isShared, typeOf } from "../../node/config/resource-risks.js";
 import { NewcomerFile } from "../../node/reconfigure/newcomer-file.js";
 import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
+import { managedIn, type ManagedResource } from "../../node/plugins/standalone-setup.js";
 import { datedName, type NewNode } from "./new-node.js";
 import { filesOf } from "./offer.js";
 import { loadSync } from "../../node/service-files/sync.js";

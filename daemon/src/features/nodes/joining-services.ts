@@ -10,7 +10,7 @@ import { storeIn } from "../../kit/stored.js";
 import { sanitize } from "../../kit/terminal.js";
 import { timeLimit } from "../../kit/time.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { HOOK_MS, managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
+import { HOOK_MS, managedIn, type ManagedResource } from "../../node/plugins/standalone-setup.js";
 import {
   type Consent,
   dataOfRunning,

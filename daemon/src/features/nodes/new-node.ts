@@ -25,8 +25,8 @@ import {
   unitsToTake,
 } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { agentsOf } from "../../node/plugins/lone-providers.js";
-import { HOOK_MS, type ManagedResource } from "../../node/plugins/lone-setup.js";
+import { agentsOf } from "../../node/plugins/standalone-providers.js";
+import { HOOK_MS, type ManagedResource } from "../../node/plugins/standalone-setup.js";
 import {
   misencodedSecrets,
   missingSecrets,

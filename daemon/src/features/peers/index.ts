@@ -6,7 +6,7 @@ import type { Service } from "../../node/peers/service.js";
 
 const SERVICES: Readonly<Record<string, () => Promise<Service>>> = {
   status: async () => (await import("../../node/peers/cluster-status.js")).statusService,
-  standpoint: async () => (await import("../../node/peers/standpoints.js")).standpointService,
+  standpoint: async () => (await import("../../node/peers/local-views.js")).localViewService,
   forecast: async () => (await import("../../node/peers/forecast-service.js")).forecastService,
   journal: async () => (await import("../../node/peers/journal-service.js")).journalService,
   operate: async () => (await import("../../node/peers/routed-operations.js")).operateService,

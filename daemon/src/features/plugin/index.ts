@@ -36,7 +36,7 @@ export const plugin: Plugin = definePlugin({
         sections: async (...about) =>
           (await import("../../node/plugins/configured-plugins.js")).checkedSections(...about),
         agents: async (...about) =>
-          (await import("../../node/plugins/lone-providers.js")).pluginAgentsOf(...about),
+          (await import("../../node/plugins/standalone-providers.js")).pluginAgentsOf(...about),
       },
     });
   },

@@ -13,7 +13,7 @@ const GOOD_FOR_MS = 40_000;
 /** The pause after a failure that was confirmed. */
 const BAD_FOR_MS = 15_000;
 
-interface Verdict {
+interface FenceTestResult {
   readonly alerts: readonly Alert[];
   /** Failed tests in a row. The first may have met the test of another node, so it is not reported. */
   readonly failures: number;
@@ -21,7 +21,7 @@ interface Verdict {
 }
 
 export function fenceDevices(machine: Machine, { handle }: Pick<DaemonContext, "handle">): Source {
-  const verdicts = new Map<string, Verdict>();
+  const verdicts = new Map<string, FenceTestResult>();
   return {
     everyMs: EVERY_MS,
     async examine(signal) {

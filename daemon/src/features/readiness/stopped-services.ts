@@ -9,7 +9,7 @@ const EVERY_MS = 2000;
 /** How long a verdict holds. A test may write to the service's log, so it is repeated rarely if a change of the files would be noticed. */
 const HOLDS_MS = { withFiles: { good: 600_000, bad: 10_000 }, other: { good: 20_000, bad: 0 } } as const;
 
-interface Verdict {
+interface StartTestResult {
   readonly files: string;
   readonly reason: string | undefined;
   readonly untilMs: number;
@@ -17,7 +17,7 @@ interface Verdict {
 
 export function stoppedServices(context: DaemonContext): Source {
   // A change of the configuration brings new specifications, which are asked about at once.
-  const verdicts = new WeakMap<LocalResource["spec"], Verdict>();
+  const verdicts = new WeakMap<LocalResource["spec"], StartTestResult>();
   const refusals = new Refusals(context);
   // A test must not disturb a start or a stop.
   const isBusy = (): boolean =>

@@ -7,7 +7,7 @@ import { writtenMembers } from "../../node/config/written-groups.js";
 import { checked } from "../../node/control/call-answers.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import type { Service } from "../../node/peers/service.js";
-import { agentCalled } from "../../node/plugins/lone-setup.js";
+import { agentCalled } from "../../node/plugins/standalone-setup.js";
 import {
   type Consent,
   dataOfRunning,

@@ -4,7 +4,7 @@ import type { Machine } from "../../kit/machine.js";
 import type { Terminal } from "../../kit/terminal.js";
 import { looksLikeAddress } from "../../node/config/resolve-resource.js";
 import type { Answer } from "../../node/control/cluster-handle.js";
-import { replicatedIn } from "../../node/plugins/lone-setup.js";
+import { replicatedIn } from "../../node/plugins/standalone-setup.js";
 import { loadCopies } from "../nodes/index.js";
 import {
   addressGroupsOf,

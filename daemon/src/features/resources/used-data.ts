@@ -6,7 +6,7 @@ import { timeLimit } from "../../kit/time.js";
 import { checked } from "../../node/control/call-answers.js";
 import { askNodes } from "../../node/peers/ask-nodes.js";
 import type { Service } from "../../node/peers/service.js";
-import { agentCalled, type Proposal } from "../../node/plugins/lone-setup.js";
+import { agentCalled, type Proposal } from "../../node/plugins/standalone-setup.js";
 
 const ASK_MS = 30_000;
 

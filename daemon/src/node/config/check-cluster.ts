@@ -210,7 +210,7 @@ interface CheckedResources {
   readonly table: readonly ResolvedResource[];
 }
 
-interface ResourceSurroundings {
+interface ResourceContext {
   readonly facts: MachineFacts;
   readonly lookup: ResourceLookup;
   /** The definitions of systole.yaml, by the text of the resource. */
@@ -221,7 +221,7 @@ interface ResourceSurroundings {
 export function checkResources(
   groups: readonly WrittenGroup[],
   cluster: ClusterSettings,
-  { facts, lookup, given: meanings }: ResourceSurroundings,
+  { facts, lookup, given: meanings }: ResourceContext,
   problems: Problems,
 ): CheckedResources {
   const nodes = cluster.nodes.map((node) => node.value);

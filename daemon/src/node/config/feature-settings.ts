@@ -20,10 +20,10 @@ export type SchemaParts = typeof parts;
 export interface BundledSettings<Written = unknown> extends Omit<Settings<Written>, "schema"> {
   schema(parts: SchemaParts): SchemaOf<Written>;
   /** Checks the value against the rest of the configuration, and against this machine. */
-  check?(written: Written, surroundings: SettingsSurroundings, problems: Problems): void;
+  check?(written: Written, context: SettingsContext, problems: Problems): void;
 }
 
-export interface SettingsSurroundings {
+export interface SettingsContext {
   readonly machine: Machine;
   /** Of a path below the key. */
   readonly place: (...path: readonly PropertyKey[]) => Position;
@@ -90,7 +90,7 @@ export function sectionOf(model: ClusterModel, key: string, isOfConfiguredPlugin
 /** Warnings only, because a cluster serves without these files. */
 export function checkFiles(
   files: readonly NeededFile[],
-  { place, facts }: Pick<SettingsSurroundings, "place" | "facts">,
+  { place, facts }: Pick<SettingsContext, "place" | "facts">,
   problems: Problems,
 ): void {
   for (const { path, isProgram, at, matters, advice } of files) {

@@ -210,7 +210,7 @@ function isUnguided(
 
 // Checks of systole.yaml.
 
-interface FencingSurroundings {
+interface FencingContext {
   readonly self: string;
   readonly cluster: Pick<ClusterSettings, "nodes" | "pings" | "stonith">;
   readonly isExecutableFile: (path: string) => boolean;
@@ -219,7 +219,7 @@ interface FencingSurroundings {
 /** Checks `fencing` of systole.yaml against the cluster: the cluster would wait forever for a node that no device can fence. */
 export function checkFencing(
   file: SystoleSettings,
-  { self, cluster, isExecutableFile }: FencingSurroundings,
+  { self, cluster, isExecutableFile }: FencingContext,
   problems: Problems,
 ): void {
   const { settings, place } = file;
@@ -313,7 +313,7 @@ function checkNodes(
 
 function checkHooks(
   { settings, place }: SystoleSettings,
-  isExecutableFile: FencingSurroundings["isExecutableFile"],
+  isExecutableFile: FencingContext["isExecutableFile"],
   problems: Problems,
 ): void {
   for (const when of ["before", "after"] as const) {

@@ -10,7 +10,7 @@ const GRANTS_TO_BOTH = /^(?:ping|mqtt:.*)$/;
 export const DEFAULT_WATCHDOG = "/dev/watchdog";
 const SBD_PLUGIN = /^(?:@systole\/)?fence-sbd$/;
 
-interface Surroundings {
+interface WatchdogContext {
   readonly deadMs: number;
   /** Of ha.cf, if there is one. Undefined: none is named. */
   readonly device: string | undefined;
@@ -19,7 +19,7 @@ interface Surroundings {
 
 export function checkWatchdog(
   { settings, place }: SystoleSettings,
-  { deadMs, device, isMissing }: Surroundings,
+  { deadMs, device, isMissing }: WatchdogContext,
   problems: Problems,
 ): void {
   const { watchdog: named, fencing = {}, quorum = [], membership = "heartbeat", plugins = [] } = settings;

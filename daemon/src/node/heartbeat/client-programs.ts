@@ -20,13 +20,13 @@ interface ClientExit {
   readonly signal: string | null;
 }
 
-type RestartVerdict =
+type RestartDecision =
   | { readonly kind: "restart"; readonly pauseMs: number; readonly shortRuns: number }
   | { readonly kind: "done" }
   | { readonly kind: "too-fast"; readonly shortRuns: number };
 
 /** `shortRuns`: how many runs in a row were short before this one. */
-export function judgeExit(exit: ClientExit, ranMs: number, shortRuns: number): RestartVerdict {
+export function judgeExit(exit: ClientExit, ranMs: number, shortRuns: number): RestartDecision {
   if (exit.code === DONE_EXIT_CODE) return { kind: "done" };
   if (ranMs >= SHORT_RUN_MS) return { kind: "restart", pauseMs: 0, shortRuns: 0 };
   const now = shortRuns + 1;

@@ -1,5 +1,5 @@
 // The service `status`, and the status of the whole cluster: that of this node, with the problems that only its peers can see.
-import type { Standpoint } from "@systole/core";
+import type { LocalView } from "@systole/core";
 import { isResourceFailure, typed } from "@systole/core/events";
 import type { NodeView } from "@systole/core/ports";
 import * as v from "valibot";
@@ -12,7 +12,7 @@ import { Replication } from "../status/replication-schema.js";
 import { statusDocument } from "../status/status-document.js";
 import { Alert, Forecast, type StatusDocument } from "../status/status-schema.js";
 import type { DaemonContext, Service } from "./service.js";
-import { jointForecaster, PEER_MS, PeerStandpoint } from "./standpoints.js";
+import { jointForecaster, PEER_MS, PeerLocalView } from "./local-views.js";
 import { summaryOf } from "../status/summary.js";
 
 /** How long the status waits for a peer that left the last question unanswered. */
@@ -29,7 +29,7 @@ const Problems = v.object({
   failures: v.array(v.object({ group: v.string(), reason: v.string() })),
   /** Groups whose open connections the node still serves after a switchover. */
   drains: v.optional(v.array(v.string()), []),
-  standpoint: v.optional(PeerStandpoint),
+  standpoint: v.optional(PeerLocalView),
 });
 type Problems = v.InferOutput<typeof Problems>;
 
@@ -66,7 +66,7 @@ export const statusService: Service<v.InferOutput<typeof Input>> = {
       return { ...status, groups: withDrains(status.groups, new Map([[status.node, own]])) };
     return {
       ...own,
-      standpoint: context.handle.status().forecasts?.forecaster()?.standpoint,
+      standpoint: context.handle.status().forecasts?.forecaster()?.localView,
       alerts: status.alerts?.filter((one) => isOfOneNode(one) || declarationOf(one).isShared) ?? [],
     };
   },
@@ -129,7 +129,7 @@ export class ClusterWideStatus {
     return merged(status, [{ node: self, ok: true, value }, ...answers]);
   }
 
-  private async forecast(told: readonly Standpoint[]): Promise<JointForecast> {
+  private async forecast(told: readonly LocalView[]): Promise<JointForecast> {
     const { handle, call } = this.context;
     const { forecasts } = handle.status();
     const forecaster = forecasts?.forecaster(told);

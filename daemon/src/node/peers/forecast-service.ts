@@ -7,7 +7,7 @@ import { namesText, type Risk, riskSentences } from "../status/forecast.js";
 import type { Replication } from "../status/replication-schema.js";
 import { type SwitchoverCost, switchoverCosts, switchoverText } from "../status/switchover-costs.js";
 import type { Service } from "./service.js";
-import { jointForecaster } from "./standpoints.js";
+import { jointForecaster } from "./local-views.js";
 
 /** Each spare costs one placement. In a large cluster those that are not examined in this time are left to the status. */
 const SPARES_MS = 300;
@@ -100,8 +100,8 @@ function ofSwitchover(replication: Replication, after: readonly GroupForecast[])
 
 /** The groups that are served now, and would not be. */
 function stopped(forecast: readonly GroupForecast[]) {
-  return forecast.flatMap(({ group, servedBy, hindrance }) =>
-    hindrance && servedBy.length > 0 ? { group, ...hindrance } : [],
+  return forecast.flatMap(({ group, servedBy, blocker }) =>
+    blocker && servedBy.length > 0 ? { group, ...blocker } : [],
   );
 }
 

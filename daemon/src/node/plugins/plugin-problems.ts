@@ -29,7 +29,7 @@ import { timeLimit } from "../../kit/time.js";
 import { Problems, WHOLE_FILE, type Problem } from "../config/problem.js";
 import type { LoadedConfig } from "../config/read-config.js";
 import { isBuiltIn, loadPlugins } from "./load-plugins.js";
-import { agentsOf } from "./lone-providers.js";
+import { agentsOf } from "./standalone-providers.js";
 
 /** What the plugins refuse in their part of the configuration. */
 export async function refusals(

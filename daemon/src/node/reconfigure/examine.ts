@@ -21,7 +21,7 @@ import {
 import { keysOf, readAuthKeys, type UsableKeys } from "../config/signing-keys.js";
 import type { SystoleFile } from "../config/systole-yaml/parse-systole-yaml.js";
 import { valueAt } from "../config/systole-yaml/plain-settings.js";
-import { failureOnTrial } from "../plugins/lone-providers.js";
+import { failureOnTrial } from "../plugins/standalone-providers.js";
 import {
   misencodedSecrets,
   refusals,

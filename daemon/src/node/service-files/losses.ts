@@ -7,7 +7,7 @@ import type { Machine } from "../../kit/machine.js";
 import { hasTerminal, confirmation } from "../../kit/questions.js";
 import { sanitize } from "../../kit/terminal.js";
 import { timeLimit } from "../../kit/time.js";
-import type { ManagedResource } from "../plugins/lone-setup.js";
+import type { ManagedResource } from "../plugins/standalone-setup.js";
 import { FileList, type Scope, byPath, changesBetween } from "./file-list.js";
 import { ownValuesOf } from "./own-values.js";
 import { Scanner } from "./scanner.js";

@@ -123,7 +123,9 @@ async function mayReplicate(
 /** The same for a command, which has no running agents. */
 export async function needsOnMachine(machine: Machine, model: ClusterModel): Promise<readonly Needs[]> {
   const names = new Set(model.groups.flatMap(({ resources }) => resources.map(({ agent }) => agent)));
-  const agents = await (await import("../plugins/lone-providers.js")).agentsOf(machine, model, [...names]);
+  const agents = await (
+    await import("../plugins/standalone-providers.js")
+  ).agentsOf(machine, model, [...names]);
   return needsOf(machine, model, (name) => agents.get(name));
 }
 

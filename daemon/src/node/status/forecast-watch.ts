@@ -6,7 +6,7 @@ import {
   type GroupForecast,
   type Loss,
   REPORT_PREFIX,
-  type Standpoint,
+  type LocalView,
 } from "@systole/core";
 import type { Clock } from "@systole/core/ports";
 import type { Forecast, Risk } from "./forecast.js";
@@ -29,7 +29,7 @@ interface Made {
 export class ForecastWatch {
   /** By peer: why the last tests of its fence devices have failed. */
   readonly fenceFailures = new Map<string, string>();
-  /** The last two, the later first: one with the standpoints of the peers and one without may be wanted in turns. */
+  /** The last two, the later first: one with the local views of the peers and one without may be wanted in turns. */
   private made: readonly Made[] = [];
   private working: Promise<unknown> | undefined;
 
@@ -39,7 +39,7 @@ export class ForecastWatch {
   ) {}
 
   /** Undefined: the policy cannot tell. */
-  forecaster(told: readonly Standpoint[] = []): Forecaster | undefined {
+  forecaster(told: readonly LocalView[] = []): Forecaster | undefined {
     return this.cluster.forecaster(this.fenceFailures, told);
   }
 
@@ -86,8 +86,8 @@ export class ForecastWatch {
     const risksOf = new Map(served.map(([group]) => [group, [] as Risk[]]));
     const early = new Set<string>();
     for (const name of forecaster.names)
-      for (const { group, hindrance, mayLose, isEarly } of yield* forecaster.after([{ how: "lost", name }])) {
-        if (hindrance !== undefined) risksOf.get(group)?.push({ without: name, ...hindrance, mayLose });
+      for (const { group, blocker, mayLose, isEarly } of yield* forecaster.after([{ how: "lost", name }])) {
+        if (blocker !== undefined) risksOf.get(group)?.push({ without: name, ...blocker, mayLose });
         if (isEarly) early.add(group);
       }
     const forecast = [...risksOf].map(([group, risks]) => ({

@@ -38,7 +38,7 @@ it("keeps a forecast until a fact changes, such as the test of a fence device", 
 it("knows of a fence for which only a peer waits", async () => {
   const forecasts = forecastsOf({ ...PAIR, nodes: ["alpha", "bravo", "charlie"], around: "fencing" });
   const ofBravo = {
-    ...(forecasts.forecaster() as Forecaster).standpoint,
+    ...(forecasts.forecaster() as Forecaster).localView,
     node: "bravo",
     unfenced: ["charlie"],
   };

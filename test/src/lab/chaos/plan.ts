@@ -67,7 +67,7 @@ function troubles(dice: Dice, names: readonly string[]): Readonly<Record<string,
     lefts.flatMap((left) =>
       rights.filter((right) => right !== left).map((right) => ({ kind: "cut", left, right })),
     );
-  const weather = {
+  const impairment = {
     loss: dice.one([0.2, 0.4, 0.6]),
     duplicates: 0,
     corruption: 0,
@@ -92,7 +92,7 @@ function troubles(dice: Dice, names: readonly string[]): Readonly<Record<string,
       { kind: "mend" },
       dice.number(1500),
     ]),
-    loss: [{ kind: "weather", weather }],
+    loss: [{ kind: "impairment", impairment }],
     crash: dice
       .shuffled(["nginx", WEB])
       .slice(1)

@@ -1,6 +1,6 @@
 // One random life of a cluster of `init` and `join`: rounds of faults, commands and changes of the members, each followed by a recovery.
 import { errorText } from "@systole/core/ports";
-import { type Complaint, Complaints, FAIR, Random } from "@systole/sim";
+import { type Complaint, Complaints, NO_IMPAIRMENT, Random } from "@systole/sim";
 import { Clients } from "./clients.js";
 import { DEAD_MS, JoinedCluster, MACHINES, settingsIn, type Shape } from "./joined-cluster.js";
 
@@ -19,7 +19,7 @@ const FAULTS = [
   "isolate",
   "cut",
   "deaf",
-  "weather",
+  "impairment",
   "heal",
   "heal",
   "power",
@@ -130,8 +130,14 @@ class Life {
     if (fault === "isolate") cluster.isolate(name);
     if (fault === "cut") cluster.cut(name, other);
     if (fault === "deaf") cluster.cuts.add(`${other}>${name}`);
-    if (fault === "weather")
-      cluster.network.weather = { ...FAIR, loss: 0.2, duplicates: 0.2, lateShare: 0.2, lateMs: DEAD_MS / 4 };
+    if (fault === "impairment")
+      cluster.network.impairment = {
+        ...NO_IMPAIRMENT,
+        loss: 0.2,
+        duplicates: 0.2,
+        lateShare: 0.2,
+        lateMs: DEAD_MS / 4,
+      };
     if (fault === "heal") cluster.heal();
     if (fault === "power") cluster.kill(name, true);
     if (fault === "blackout") for (const one of this.members) cluster.kill(one, true);

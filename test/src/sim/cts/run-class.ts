@@ -10,7 +10,7 @@ import {
   type Scene,
   type SimulatedCluster,
   type Stage,
-  type Surroundings,
+  type Protection,
 } from "@systole/sim";
 import { AUTHENTICATOR } from "../simulated-cluster.js";
 
@@ -127,7 +127,7 @@ export interface SimClass {
   /** Performs the class, and throws when it does not have its expected result. The audits follow. */
   readonly perform: (cts: SimCts, random: Random) => void;
   /** The kinds of quorum or fencing that the class can run with. Absent: any. */
-  readonly around?: readonly Surroundings[];
+  readonly around?: readonly Protection[];
   /** Absent: one medium. */
   readonly media?: readonly string[];
   /** Builds a special cluster. Absent: the usual one for the scene. */

@@ -150,8 +150,8 @@ class ForecastLife {
       others.length > 0 &&
       !others.some((name) => network.reaches(name, asked.name) && network.reaches(asked.name, name));
     const forecast = forecastOn(setting, asked.name, loss, silences).filter(
-      ({ group, servedBy, hindrance }) =>
-        servedBy.length > 0 && before.includes(group) && !(isBlind && hindrance),
+      ({ group, servedBy, blocker }) =>
+        servedBy.length > 0 && before.includes(group) && !(isBlind && blocker),
     );
     if (forecast.length === 0) return [];
     this.note("question", { to: asked.name, loss, forecast });
@@ -164,7 +164,7 @@ class ForecastLife {
           : { kind: random.pick(deaths), node: loss.name },
       );
     else if (!command(setting, loss, asked.name)) return [];
-    this.note(`${forecast.some(({ hindrance }) => hindrance) ? "alarm" : "safe"} if ${loss.how}`);
+    this.note(`${forecast.some(({ blocker }) => blocker) ? "alarm" : "safe"} if ${loss.how}`);
     return wrongAmong(forecast, setting, loss.how === "lost" ? loss.name : undefined);
   }
 

@@ -56,7 +56,7 @@ export function forecastOn(
   };
   const forecasterOn = (node: string): Forecaster | undefined => {
     const picture = pictureOf(node);
-    const told = picture?.standpoint.present.flatMap((peer) => pictureOf(peer)?.standpoint ?? []);
+    const told = picture?.localView.present.flatMap((peer) => pictureOf(peer)?.localView ?? []);
     return picture && new Forecaster(picture, undefined, told);
   };
   const work = forecasterOn(forecasterOn(asked)?.betterPlaced ?? asked)?.after([loss]);
@@ -108,9 +108,9 @@ export function wrongAmong(
 ): readonly string[] {
   // Whether a start fails again, or a fence that is under way succeeds, is not known beforehand.
   const certain = forecast.filter(
-    ({ hindrance }) => !["failed", "fencing", "uncertain"].includes(hindrance?.cause ?? ""),
+    ({ blocker }) => !["failed", "fencing", "uncertain"].includes(blocker?.cause ?? ""),
   );
-  const enough = certain.some(({ hindrance }) => hindrance !== undefined) ? TAKEOVER_DEADTIMES : 4;
+  const enough = certain.some(({ blocker }) => blocker !== undefined) ? TAKEOVER_DEADTIMES : 4;
   let wrong: readonly GroupForecast[] = [];
   for (let round = 0, good = 0; round < TAKEOVER_DEADTIMES && good < enough; round += 1) {
     setting.cluster.run(setting.deadMs);
@@ -124,9 +124,9 @@ export function wrongAmong(
     wrong = certain.filter(({ group, nodes }) => now.includes(group) !== nodes.length > 0);
     good = wrong.length === 0 ? good + 1 : 0;
   }
-  return wrong.map(({ group, nodes, hindrance }) =>
-    hindrance === undefined
+  return wrong.map(({ group, nodes, blocker }) =>
+    blocker === undefined
       ? `${group} was to be served by ${nodes.join(", ")}, and is not served`
-      : `${group} is served despite the alarm "${hindrance.why}"`,
+      : `${group} is served despite the alarm "${blocker.why}"`,
   );
 }

@@ -15,7 +15,7 @@ function pair() {
 it("shows a silent witness in the forecast of each node", () => {
   const { cluster, witness, check } = pair();
   const causes = () =>
-    NODES.map((name) => forecastOn({ cluster }, name, { how: "lost", name: "alpha" })[0]?.hindrance?.cause);
+    NODES.map((name) => forecastOn({ cluster }, name, { how: "lost", name: "alpha" })[0]?.blocker?.cause);
   expect(causes()).toEqual([undefined, undefined]);
   witness.away = true;
   check();

@@ -5,7 +5,7 @@ import {
   DISK,
   type Fault,
   type LifeInit,
-  type Misfortune,
+  type TimedFault,
   NEIGHBOURS,
   Random,
   randomSchedule,
@@ -13,10 +13,10 @@ import {
   type Scene,
   SPECIALITIES,
   type Speciality,
-  type Surroundings,
+  type Protection,
   WATCHDOG_BEHAVIOURS,
   watchdogMsOf,
-  type Weather,
+  type Impairment,
 } from "@systole/sim";
 import { initScene, placedScene, randomScene } from "./random-scenes.js";
 
@@ -173,13 +173,14 @@ function mixedScene(scene: Scene, random: Random): Scene {
 }
 
 /** Replaces faults that heartbeat cannot handle. */
-function withoutFatalFaults(schedule: readonly Misfortune[], scene: Scene): readonly Misfortune[] {
+function withoutFatalFaults(schedule: readonly TimedFault[], scene: Scene): readonly TimedFault[] {
   if (scene.heartbeats === undefined) return schedule;
   return schedule.map(({ afterMs, fault }) => ({ afterMs, fault: survivableFault(fault, scene) }));
 }
 
 function survivableFault(fault: Fault, { heartbeats = [], failback }: Scene): Fault {
-  if (fault.kind === "weather") return { ...fault, weather: survivableWeather(fault.weather, failback) };
+  if (fault.kind === "impairment")
+    return { ...fault, impairment: survivableImpairment(fault.impairment, failback) };
   // With auto_failback legacy, heartbeat requests its groups only once, and does not learn that the other node could not stop them.
   if (fault.kind === "agent" && failback === "legacy") return { kind: "agents-well" };
   if (!("node" in fault) || !heartbeats.includes(fault.node)) return fault;
@@ -199,17 +200,17 @@ function survivableFault(fault: Fault, { heartbeats = [], failback }: Scene): Fa
   }
 }
 
-function survivableWeather(weather: Weather, failback: Scene["failback"]): Weather {
+function survivableImpairment(impairment: Impairment, failback: Scene["failback"]): Impairment {
   // After a restart, heartbeat believes replayed messages.
-  const withoutReplays = { ...weather, replays: 0 };
+  const withoutReplays = { ...impairment, replays: 0 };
   // With auto_failback legacy, heartbeat requests its groups only once, and an answer that is lost before the first status message is never repeated.
   return failback === "legacy" ? { ...withoutReplays, loss: 0, corruption: 0 } : withoutReplays;
 }
 
 // Special lives have additional settings and faults. These are added to a complete life, and chosen by a random source of their own.
 
-/** The surroundings in which a speciality makes sense. Specialities that are not named fit all. */
-const SUITABLE_SURROUNDINGS: Readonly<Partial<Record<Speciality, readonly Surroundings[]>>> = {
+/** The protection in which a speciality makes sense. Specialities that are not named fit all. */
+const SUITABLE_PROTECTIONS: Readonly<Partial<Record<Speciality, readonly Protection[]>>> = {
   "few-attempts": ["fencing"],
   "isolation-fence": ["fencing"],
   "isolation-release": ["nothing", "fencing"],
@@ -242,7 +243,7 @@ function asSpecialLife(life: LifeInit, random: Random): LifeInit {
 }
 
 function specialScene(scene: Scene, random: Random): Scene {
-  const suitable = SPECIALITIES.filter((one) => SUITABLE_SURROUNDINGS[one]?.includes(scene.around) !== false);
+  const suitable = SPECIALITIES.filter((one) => SUITABLE_PROTECTIONS[one]?.includes(scene.around) !== false);
   const chosen = suitable.filter(() => random.chance(SPECIALITY_SHARE));
   const all = [...(scene.special ?? []), ...chosen];
   // Only one isolation policy can be configured.
@@ -256,7 +257,7 @@ function isIsolation(one: Speciality): boolean {
 }
 
 /** Gives the resources of a group random rules for failures, and sometimes adds a copy of the first resource. */
-function withRules(group: GroupSpec, around: Surroundings, random: Random): GroupSpec {
+function withRules(group: GroupSpec, around: Protection, random: Random): GroupSpec {
   const ends: readonly OnFail[] = ["restart", "move", "stop", "ignore"];
   const rules: Partial<RecoveryRules> = {
     onFail: random.pick(around === "fencing" ? [...ends, "fence"] : ends),
@@ -274,10 +275,10 @@ function withRules(group: GroupSpec, around: Surroundings, random: Random): Grou
 
 /** Inserts rare faults into a schedule. */
 function specialSchedule(
-  schedule: readonly Misfortune[],
+  schedule: readonly TimedFault[],
   scene: Scene,
   random: Random,
-): readonly Misfortune[] {
+): readonly TimedFault[] {
   const extended = [...schedule];
   const count = MIN_RARE_FAULTS + random.below(MAX_RARE_FAULTS - MIN_RARE_FAULTS + 1);
   for (let left = count; left > 0; left -= 1) {
@@ -366,11 +367,11 @@ function rareFault(scene: Scene, random: Random): Fault {
 
 /** Adds what makes a living node look lost, or a lost one alive: short pauses and cuts, firewalls, lost probes, and switches that answer ARP. */
 export function withFalseAlarms(
-  schedule: readonly Misfortune[],
+  schedule: readonly TimedFault[],
   random: Random,
   { nodes, deadMs }: Scene,
-): readonly Misfortune[] {
-  const soon = (fault: Fault): Misfortune => ({ afterMs: Math.round(random.next() * deadMs), fault });
+): readonly TimedFault[] {
+  const soon = (fault: Fault): TimedFault => ({ afterMs: Math.round(random.next() * deadMs), fault });
   const alarm = (): readonly Fault[] => {
     const node = random.pick(nodes);
     const peer = random.pick(nodes.filter((name) => name !== node));
@@ -391,12 +392,12 @@ export function withFalseAlarms(
 
 /** Adds changes of the cluster state to the faults of a cluster without placement rules. */
 export function withRecordChanges(
-  schedule: readonly Misfortune[],
+  schedule: readonly TimedFault[],
   random: Random,
   scene: Scene,
-): readonly Misfortune[] {
+): readonly TimedFault[] {
   const makers = recordMakers(random, scene, () => random.pick(scene.nodes));
-  const change = (): Misfortune => ({
+  const change = (): TimedFault => ({
     afterMs: Math.round(random.next() * scene.deadMs),
     fault: random.pick(makers)(),
   });

@@ -3,7 +3,7 @@ import type { NodeMode, RecordChange, ResourceAction } from "@systole/core/ports
 import {
   type AgentTrouble,
   BROKEN,
-  FAIR,
+  NO_IMPAIRMENT,
   type Fault,
   isRareKind,
   NEIGHBOURS,
@@ -11,7 +11,7 @@ import {
   type SwitchBehaviour,
   UNITS_MS,
   WATCHDOG_BEHAVIOURS,
-  type Weather,
+  type Impairment,
 } from "@systole/sim";
 
 /**
@@ -23,7 +23,7 @@ const SHAPES = {
   "half-cut": "NODE NODE: frames of the first node no longer reach the second",
   isolate: "NODE",
   mend: "",
-  weather: "fair | loss 30%, duplicates 10%, corruption 5%, replays 20%, late 10% by 200ms",
+  impairment: "fair | loss 30%, duplicates 10%, corruption 5%, replays 20%, late 10% by 200ms",
   kill: "NODE",
   "power-off": "NODE",
   start: "NODE",
@@ -94,8 +94,8 @@ export function parseFault(line: string): Fault {
       return { kind, left: one, right: other, ...(words[2] !== undefined && { medium: words[2] }) };
     case "half-cut":
       return { kind, from: one, to: other };
-    case "weather":
-      return { kind, weather: parseWeather(words.join(" ")) };
+    case "impairment":
+      return { kind, impairment: parseImpairment(words.join(" ")) };
     case "slow":
       return { kind, node: one, slowMs: parseSpan(other) };
     case "drift":
@@ -140,7 +140,7 @@ function isKind(kind: string): kind is Fault["kind"] {
 /** Returns how many words a kind of fault needs at least. */
 function minWords(kind: string): number {
   const [shape = ""] = (FAULT_SHAPES[kind] ?? "").replace(/ \[.*/, "").split(/:| \|/);
-  return shape === "" ? 0 : Math.min(shape.split(" ").length, kind === "weather" ? 1 : 4);
+  return shape === "" ? 0 : Math.min(shape.split(" ").length, kind === "impairment" ? 1 : 4);
 }
 
 function usageError(kind: string): Error {
@@ -154,14 +154,14 @@ function parseShare(text: string): number {
   return text.endsWith("%") ? Number(text.slice(0, -1)) / 100 : Number(text);
 }
 
-function parseWeather(text: string): Weather {
-  if (text === "fair") return FAIR;
-  const shares = { ...FAIR };
+function parseImpairment(text: string): Impairment {
+  if (text === "none") return NO_IMPAIRMENT;
+  const shares = { ...NO_IMPAIRMENT };
   for (const part of text.split(", ")) {
     const [name = "", share = "", , by = "0ms"] = part.split(" ");
     if (name === "late") Object.assign(shares, { lateShare: parseShare(share), lateMs: parseSpan(by) });
-    else if (Object.hasOwn(FAIR, name)) Object.assign(shares, { [name]: parseShare(share) });
-    else throw usageError("weather");
+    else if (Object.hasOwn(NO_IMPAIRMENT, name)) Object.assign(shares, { [name]: parseShare(share) });
+    else throw usageError("impairment");
   }
   return shares;
 }

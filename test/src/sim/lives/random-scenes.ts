@@ -9,11 +9,11 @@ import {
   rulesIn,
   type Scene,
   type ScenePlacement,
-  type Surroundings,
+  type Protection,
   TIMINGS,
 } from "@systole/sim";
 
-const PLACED_AROUND: readonly Surroundings[] = ["majority", "majority", "witness", "fencing", "nothing"];
+const PLACED_AROUND: readonly Protection[] = ["majority", "majority", "witness", "fencing", "nothing"];
 
 const PLACED_GROUPS = ["db", "cache", "queue", "batch", "index"] as const;
 
@@ -45,7 +45,7 @@ export const ADDRESS = {
   canHandOver: true,
 } as const;
 
-export const AROUND: readonly Surroundings[] = ["nothing", "ping", "fencing", "witness", "majority"];
+export const AROUND: readonly Protection[] = ["nothing", "ping", "fencing", "witness", "majority"];
 
 export const COUNTS = [3, 3, 3, 3, 3, 3, 5, 5, 5, 9] as const;
 

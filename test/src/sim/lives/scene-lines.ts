@@ -11,7 +11,7 @@ import {
   spanText,
   SPECIALITIES,
   type Speciality,
-  type Surroundings,
+  type Protection,
 } from "@systole/sim";
 import { parseSpan } from "./parse-fault.js";
 
@@ -26,7 +26,7 @@ const AROUND: readonly string[] = [
   "fencing",
   "witness",
   "majority",
-] satisfies Surroundings[];
+] satisfies Protection[];
 const ON_FAIL: readonly OnFail[] = ["restart", "move", "stop", "ignore", "fence"];
 const DEFAULTS = { seed: 1, media: "eth0", operations: "10ms" };
 
@@ -119,7 +119,7 @@ function partsOf(line: string): ReadonlyMap<string, string> {
   return new Map(parts.map(([key = "", ...rest]) => [key, rest.join(" ")]));
 }
 
-function isAround(text: string): text is Surroundings {
+function isAround(text: string): text is Protection {
   return AROUND.includes(text);
 }
 

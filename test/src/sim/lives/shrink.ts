@@ -1,5 +1,5 @@
 // Shrinks a life that has failed a check, until nothing more can be left out.
-import { type LifeInit, live, type Misfortune } from "@systole/sim";
+import { type LifeInit, live, type TimedFault } from "@systole/sim";
 import { smallerScene } from "./random-scenes.js";
 
 export interface Shrunk {
@@ -48,7 +48,7 @@ function firstCheck(init: LifeInit): string | undefined {
 }
 
 /** Removes `count` faults. Their times are added to that of the next fault, so that later faults happen when they did. */
-function withoutFaults(schedule: readonly Misfortune[], at: number, count: number): readonly Misfortune[] {
+function withoutFaults(schedule: readonly TimedFault[], at: number, count: number): readonly TimedFault[] {
   const removed = schedule.slice(at, at + count);
   const left = [...schedule.slice(0, at), ...schedule.slice(at + count)];
   const next = left[at];

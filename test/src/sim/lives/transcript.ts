@@ -8,7 +8,7 @@ import {
   Complaints,
   faultLine,
   leaveInPeace,
-  type Misfortune,
+  type TimedFault,
   Narrator,
   type Scene,
   type SimNode,
@@ -23,7 +23,7 @@ import { isSceneLine, parseScene, sceneLines } from "./scene-lines.js";
 /** Writes the life of a cluster as a script with results. `stage`: see `LifeInit`. */
 export function transcriptOf(
   scene: Scene,
-  schedule: readonly Misfortune[],
+  schedule: readonly TimedFault[],
   seed: number,
   authenticator: Authenticator,
   stage: typeof clusterOf = clusterOf,
@@ -39,7 +39,7 @@ export function transcriptOf(
 }
 
 /** The same steps as in `live`: the start, the faults at their times, and recovery. */
-function blocksOf(schedule: readonly Misfortune[]): readonly (readonly string[])[] {
+function blocksOf(schedule: readonly TimedFault[]): readonly (readonly string[])[] {
   const blocks: string[][] = [["start"]];
   for (const { afterMs, fault } of schedule) {
     blocks.at(-1)?.push(`run ${spanText(afterMs)}`);

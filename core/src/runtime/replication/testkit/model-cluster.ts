@@ -10,7 +10,7 @@ import type {
 } from "../../../ports/index.js";
 import type { ClusterModel } from "../../cluster-model.js";
 import { Replicas } from "../replicas.js";
-import { ModelServer, refuse, type Surroundings } from "./model-server.js";
+import { ModelServer, refuse, type ServerContext } from "./model-server.js";
 import type { SeededClock } from "./seeded-clock.js";
 
 export const SPEC: ResourceSpec = { name: "db", args: [], parameters: {} };
@@ -99,7 +99,7 @@ export class ModelCluster {
 
   private newNode(name: string, isUsed: boolean): ModelNode {
     const { time, hasConsensus } = this;
-    const around: Surroundings = {
+    const around: ServerContext = {
       work: (signal) => this.work(signal),
       sleep: (signal) => time.sleep(20, signal),
       reach: (from, to) =>

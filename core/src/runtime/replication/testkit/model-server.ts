@@ -10,7 +10,7 @@ import type {
 } from "../../../ports/index.js";
 import type { CopySettings } from "../../../ports/replication.js";
 
-export interface Surroundings {
+export interface ServerContext {
   /** Takes a random time, and now and then fails. */
   work(signal: AbortSignal): Promise<void>;
   sleep(signal?: AbortSignal): Promise<void>;
@@ -57,7 +57,7 @@ export class ModelServer {
   constructor(
     readonly name: string,
     public isUsed: boolean,
-    private readonly around: Surroundings,
+    private readonly around: ServerContext,
   ) {
     this.identity = this.copyId = String(around.newEntry());
   }

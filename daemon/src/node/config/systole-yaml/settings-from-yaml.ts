@@ -151,7 +151,7 @@ interface MediaDraft {
   networks: number;
 }
 
-interface MediaSurroundings {
+interface MediaContext {
   readonly self: string;
   readonly nodes: NodesYaml;
   readonly place: Place;
@@ -160,7 +160,7 @@ interface MediaSurroundings {
 
 function mediaOf(
   entries: readonly MediumYaml[],
-  around: MediaSurroundings,
+  around: MediaContext,
 ): Pick<ClusterSettings, keyof MediaDraft & keyof ClusterSettings> {
   const draft: MediaDraft = {
     media: [],
@@ -184,7 +184,7 @@ function mediaOf(
   return { ...draft, baud: draft.baud ?? DEFAULT_BAUD };
 }
 
-function addEntry(entry: MediumYaml, at: Position, draft: MediaDraft, around: MediaSurroundings): void {
+function addEntry(entry: MediumYaml, at: Position, draft: MediaDraft, around: MediaContext): void {
   const { unicast, broadcast, multicast, serial, mqtt, ping } = entry;
   if (unicast !== undefined) addUnicast(unicast, at, draft, around);
   if (broadcast !== undefined) {
@@ -204,7 +204,7 @@ function addUnicast(
   { interface: device, address, port = DEFAULT_UDP_PORT }: NonNullable<MediumYaml["unicast"]>,
   at: Position,
   draft: MediaDraft,
-  around: MediaSurroundings,
+  around: MediaContext,
 ): void {
   const common = { kind: "ucast", interface: device, port, at } as const;
   if (address !== undefined) {
@@ -234,7 +234,7 @@ function addUnicast(
   }
 }
 
-function reportRepeatedAddresses(network: number, { nodes, place, problems }: MediaSurroundings): void {
+function reportRepeatedAddresses(network: number, { nodes, place, problems }: MediaContext): void {
   const names = Object.keys(nodes);
   const addresses = Object.values(nodes).map((node) => addressesOf(node)[network]);
   for (const [position, name] of names.entries()) {
@@ -254,14 +254,14 @@ function reportNoAddress(
   name: string,
   network: number,
   at: Position,
-  { place, problems }: MediaSurroundings,
+  { place, problems }: MediaContext,
 ): void {
   const which = network === 0 ? "no address" : `no address for network ${network + 1}`;
   const message = `${name} has ${which}, which the unicast in line ${at.line} needs; write \`address: ADDRESS-OF-${name.toUpperCase()}\`, or \`addresses\` with one for each unicast`;
   problems.error(place("nodes", name), "medium.incomplete", message);
 }
 
-function addMedium(medium: Medium, draft: MediaDraft, { problems }: MediaSurroundings): void {
+function addMedium(medium: Medium, draft: MediaDraft, { problems }: MediaContext): void {
   const earlier = draft.media.find((other) => sameMedium(other, medium));
   if (isFirst("medium", earlier, medium.at, problems)) draft.media.push(medium);
 }
@@ -270,7 +270,7 @@ function addSerial(
   { device: written, baud }: NonNullable<MediumYaml["serial"]>,
   at: Position,
   draft: MediaDraft,
-  { problems }: MediaSurroundings,
+  { problems }: MediaContext,
 ): void {
   const device = posix.normalize(written);
   if (baud !== undefined && draft.baud !== undefined && baud !== draft.baud)
@@ -288,7 +288,7 @@ function addBroker(
   { url, prefix }: NonNullable<MediumYaml["mqtt"]>,
   at: Position,
   draft: MediaDraft,
-  { problems }: MediaSurroundings,
+  { problems }: MediaContext,
 ): void {
   const read = readBrokerUrl(url);
   if (!read.ok) return;
@@ -302,7 +302,7 @@ function addPing(
   ping: NonNullable<MediumYaml["ping"]>,
   at: Position,
   draft: MediaDraft,
-  { problems }: MediaSurroundings,
+  { problems }: MediaContext,
 ): void {
   const node: PingNode =
     typeof ping === "string"

@@ -15,7 +15,7 @@ import type { Machine } from "../../../kit/machine.js";
 import { runSystole } from "../../../kit/run-systole.js";
 import type { Sections } from "../../config/feature-settings.js";
 import { importPlugin, IMPORT_TIMEOUT_MS } from "../import-plugin.js";
-import { loneServices } from "../lone-services.js";
+import { standaloneServices } from "../standalone-services.js";
 import { borrowedBy, create, isHosted, isOfSystole, injectionProblems } from "./providers.js";
 import { type Provided, register } from "../../../kit/plugins.js";
 import { methodsOf } from "./remote-calls.js";
@@ -135,9 +135,9 @@ export async function describe(
 }
 
 function hostedAmong(machine: Machine, all: readonly Provided[]): readonly HostedProvider[] {
-  const [lone, made] = [loneServices(machine), new Map<Provided, object>()];
+  const [standalone, made] = [standaloneServices(machine), new Map<Provided, object>()];
   const standIn = ({ id }: Token<unknown>): unknown =>
-    lone.flatMap((one) => (one.token.id === id && "value" in one ? [one.value] : []))[0] ?? {};
+    standalone.flatMap((one) => (one.token.id === id && "value" in one ? [one.value] : []))[0] ?? {};
   return all.flatMap((provided, index) => {
     const { token, name } = provided;
     if (!isHosted(token)) return [];

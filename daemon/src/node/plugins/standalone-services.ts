@@ -20,7 +20,7 @@ import type { Machine } from "../../kit/machine.js";
 const NO_PULSE: Pulse = { onPulse: () => () => undefined };
 
 /** Without a model the cluster has one node. */
-export function loneServices(machine: Machine, model?: ClusterModel): readonly HostService[] {
+export function standaloneServices(machine: Machine, model?: ClusterModel): readonly HostService[] {
   const self = model?.self ?? machine.system.hostname().toLowerCase();
   const peers = model?.nodes.filter((name) => name !== self) ?? [];
   const nodes = [nodeView(self, "active"), ...peers.map((name) => nodeView(name, "init"))];

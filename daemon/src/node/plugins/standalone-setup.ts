@@ -4,7 +4,7 @@ import { type ResourceAgent, type ResourceSpec, type ServiceProposal } from "@sy
 import type { Machine } from "../../kit/machine.js";
 import { timeLimit } from "../../kit/time.js";
 import { isBuiltIn } from "./load-plugins.js";
-import { agentsOf, builtInAgent } from "./lone-providers.js";
+import { agentsOf, builtInAgent } from "./standalone-providers.js";
 
 /** Time limit of a hook. `release` may start a database that has much to recover. */
 export const HOOK_MS = 600_000;

@@ -20,7 +20,7 @@ export interface Situation {
   readonly follows: number;
 }
 
-export class Surroundings {
+export class RecordContext {
   situation: Situation = {
     coordinator: undefined,
     nodes: [],

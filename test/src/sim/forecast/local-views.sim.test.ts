@@ -8,7 +8,7 @@ function needed(cluster: JoinedCluster, silences?: ReadonlyMap<string, string>) 
   const names = [...cluster.nodes.keys()];
   return names.map((asked) =>
     names
-      .filter((name) => forecastOn({ cluster }, asked, { how: "lost", name }, silences)[0]?.hindrance)
+      .filter((name) => forecastOn({ cluster }, asked, { how: "lost", name }, silences)[0]?.blocker)
       .join(),
   );
 }

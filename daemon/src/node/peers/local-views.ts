@@ -1,5 +1,5 @@
 // The service `standpoint`. After a loss each survivor acts on what it sees itself, so a forecast needs that of every node.
-import type { Forecaster, Standpoint } from "@systole/core";
+import type { Forecaster, LocalView } from "@systole/core";
 import * as v from "valibot";
 import { waitFor } from "../../kit/time.js";
 import { checked } from "../control/call-answers.js";
@@ -10,7 +10,7 @@ export const PEER_MS = 150;
 
 const Names = v.array(v.string());
 
-export const PeerStandpoint: v.GenericSchema<Standpoint> = v.object({
+export const PeerLocalView: v.GenericSchema<LocalView> = v.object({
   node: v.string(),
   present: Names,
   relayed: v.optional(Names),
@@ -29,12 +29,12 @@ export const PeerStandpoint: v.GenericSchema<Standpoint> = v.object({
 });
 
 /** The input is the time after which the previous results of the checks of disks and quorums count. */
-export const standpointService: Service<number> = {
+export const localViewService: Service<number> = {
   input: v.pipe(v.number(), v.minValue(0), v.maxValue(10_000)),
   forReaders: () => true,
-  async answer(limitMs, { machine, handle }): Promise<Standpoint | null> {
+  async answer(limitMs, { machine, handle }): Promise<LocalView | null> {
     await waitFor(machine.clock, handle.look(), { limitMs });
-    return handle.status().forecasts?.forecaster()?.standpoint ?? null;
+    return handle.status().forecasts?.forecaster()?.localView ?? null;
   },
 };
 
@@ -44,10 +44,10 @@ export async function jointForecaster(
   lookMs: number,
 ): Promise<Forecaster | undefined> {
   const { self, forecasts } = handle.status();
-  const { present = [] } = forecasts?.forecaster()?.standpoint ?? {};
+  const { present = [] } = forecasts?.forecaster()?.localView ?? {};
   const answers = await Promise.all(
     present.map(async (node) =>
-      checked(await call(node, "standpoint", lookMs, { timeoutMs: lookMs + PEER_MS }), PeerStandpoint),
+      checked(await call(node, "standpoint", lookMs, { timeoutMs: lookMs + PEER_MS }), PeerLocalView),
     ),
   );
   return forecasts?.forecaster(answers.flatMap((one) => (one.ok && one.node !== self ? one.value : [])));

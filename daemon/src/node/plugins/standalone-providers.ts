@@ -14,7 +14,7 @@ import {
 import { Check, Cloud, errorText, Quorum, ResourceAgent } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { isBuiltIn, loadEveryPlugin, loadPlugin, loadPlugins } from "./load-plugins.js";
-import { loneServices } from "./lone-services.js";
+import { standaloneServices } from "./standalone-services.js";
 
 async function pluginsOf(machine: Machine, model: ClusterModel): Promise<readonly PluginEntry[]> {
   const { loaded, model: named } = await loadPlugins(machine, model);
@@ -30,7 +30,7 @@ export async function agentsOf(
   model: ClusterModel,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, ResourceAgent>> {
-  return agentsAlone(names, await pluginsOf(machine, model), "node", loneServices(machine, model));
+  return agentsAlone(names, await pluginsOf(machine, model), "node", standaloneServices(machine, model));
 }
 
 /** The plugins that have an entry in `plugins`. */
@@ -53,7 +53,9 @@ export async function builtInAgent(
 ): Promise<ResourceAgent | undefined> {
   const loaded = await loadPlugin(machine, { use });
   if ("problem" in loaded) throw new Error(loaded.problem);
-  return (await agentsAlone([name], [{ plugin: loaded.plugin }], "node", loneServices(machine))).get(name);
+  return (await agentsAlone([name], [{ plugin: loaded.plugin }], "node", standaloneServices(machine))).get(
+    name,
+  );
 }
 
 /** The cloud of the built-in plugin `cloud-NAME`, which no configuration names yet. Undefined: there is no such plugin. */
@@ -70,7 +72,7 @@ export async function builtInCloud(
   const composed = await composePlugins({
     plugins,
     runtime: "node",
-    hostServices: loneServices(machine),
+    hostServices: standaloneServices(machine),
     services: {},
     required,
   });
@@ -162,7 +164,7 @@ async function compositionOf(
   return {
     plugins: await pluginsOf(machine, model),
     runtime: "node",
-    hostServices: loneServices(machine, model),
+    hostServices: standaloneServices(machine, model),
   };
 }
 
