@@ -27,7 +27,7 @@ const OF_HEARTBEAT: Readonly<Record<string, (fields: EngineEvent["fields"]) => s
 
 /** Events that are reported once with their number. */
 const COUNTED: Readonly<Record<string, (count: string) => string>> = {
-  "node.late": (often) => `hears its peers late, ${often}`,
+  "node.late": (often) => `gets the heartbeats of its peers late, ${often}`,
   "messages.lost": (often) => `has lost messages, ${often}`,
   "message.irretrievable": (often) => `is asked for messages that are too old, ${often}`,
   "message.duplicate": (often) => `ignores repeated messages, ${often}`,
@@ -52,7 +52,7 @@ export function isCounted(name: string): boolean {
   return COUNTED[name] !== undefined;
 }
 
-/** `name` is that of a counted event, or the reason for which frames were refused. Undefined: too few to be reported. */
+/** `name` is that of a counted event, or the reason for which packets were refused. Undefined: too few to be reported. */
 export function wordsForCounted(name: string, count: number): string | undefined {
   const often = count === 1 ? "once" : `${count} times`;
   if (COMMON.has(name) && count < FEW) return undefined;

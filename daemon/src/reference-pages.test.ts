@@ -98,13 +98,13 @@ ${eventTable(await loggedByPlugins())}`).toMatchFileSnapshot("../../docs/events.
 
 function problemList(problems: Readonly<Record<string, DeclaredProblem>>): string {
   const entries = Object.entries(problems).map(([name, problem]) => {
-    const { text, meaning, matters, advice, level, permitsUpdate } = problem;
+    const { text, why = "", meaning, matters, advice, level, permitsUpdate } = problem;
     const lines = [
-      text !== "{reason}" && `Message: ${shown(text)}.`,
+      text !== "{reason}." && `Message: ${shown(`${text} ${why}`.trim())}`,
       meaning,
       level === "outage" && "This is an outage.",
-      `Why it matters: ${matters}.`,
-      `What to do: ${shown(advice)}.`,
+      `Why it matters: ${matters}`,
+      `What to do: ${shown(advice)}`,
       permitsUpdate && "It does not stop an update.",
     ];
     return `### ${name}\n\n${lines.flatMap((line) => (line ? `- ${line}\n` : [])).join("")}`;

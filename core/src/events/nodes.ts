@@ -26,7 +26,7 @@ export const NODE_EVENTS = {
     { ...NODE, link: "text", to: ["up", "dead"] },
     ({ node, link, to }) => `${to === "dead" ? "no longer hears" : "hears"} ${node} on ${link}`,
     {
-      meaning: "A node is heard on a link again, or no longer.",
+      meaning: "A node is reachable on a link again, or no longer.",
       causes: {
         "self.cut-off": { ...DIES, ...AT_START },
         "medium.failed": { ...DIES, ...AT_START },
@@ -126,7 +126,7 @@ export const MACHINE_EVENTS = {
       "times?": "number",
       "advice?": "text",
     },
-    "refuses a frame[ from {from}][ on {medium}]: {reason}[; {advice}]",
+    "refuses a packet[ from {from}][ on {medium}]: {reason}[; {advice}]",
     {
       meaning:
         "It is damaged, or not from this cluster. Each sender is reported once, and then once an hour with `times`. `log_badpack off` hides it.",

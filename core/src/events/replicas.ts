@@ -13,7 +13,7 @@ export const REPLICA_EVENTS = {
     { ...COPY, ...REASON },
     "has found that the server of {resource} has ended: {reason}",
     {
-      meaning: "It is started again as a standby. If it was the primary, another copy is promoted.",
+      meaning: "It is started again as a standby. If it was the primary, another replica is promoted.",
       causes: IN_A_RESTART,
     },
   ),
@@ -31,7 +31,7 @@ export const REPLICA_EVENTS = {
   "replica.forced": event(
     "warn",
     { ...COPY, term: "number" },
-    "has made its copy of {resource} the only one that counts, because an operator has accepted a loss",
+    "has made its replica of {resource} the only one that counts, because an operator has accepted a loss",
   ),
   "replica.synchronous": event(
     "info",
@@ -50,7 +50,7 @@ export const REPLICA_EVENTS = {
   "replica.rewound": event(
     "warn",
     REPLACED,
-    "has rewound its copy of {resource} to follow {from}[ ({tookMs})]",
+    "has rewound its replica of {resource} to follow {from}[ ({tookMs})]",
     {
       meaning: "The copy had writes that were never acknowledged.",
       causes: { "replica.ended": SAME_COPY },

@@ -83,7 +83,7 @@ export const RESOURCE_FAILURES = {
     FAILURE,
     ({ resource, reason, failures }) =>
       `finds that the role of ${resource} has changed: ${reason}${times(failures)}`,
-    { meaning: "A copy has changed its role by itself.", advice },
+    { meaning: "A replica has changed its role by itself.", advice },
   ),
 };
 

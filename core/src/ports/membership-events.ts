@@ -17,7 +17,7 @@ export const MEMBERSHIP_EVENTS = {
   "node.name-taken": event(
     "error",
     { ...NODE, "link?": "text", ...UNWELCOME },
-    "hears another node with its own name",
+    "finds another node with its own name",
   ),
   "node.uuid-copied": event(
     "error",

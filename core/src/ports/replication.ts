@@ -205,7 +205,7 @@ export interface ReplicaView {
   readonly lagBytes?: number;
   /** While there is no primary: when the last write that it has was made, in milliseconds since 1970. */
   readonly latestWriteMs?: number;
-  /** Commits wait for it, or for another such copy. */
+  /** Commits wait for it, or for another such replica. */
   readonly isSynchronous: boolean;
   /** Its data is a copy of the latest primary's, although it may be behind. */
   readonly isCurrent: boolean;

@@ -59,7 +59,7 @@ it("does not join the fragments of two media", () => {
   expect(sent.flatMap((packet, index) => receiver.open(packet, udp(`eth${index}`)))).toEqual([]);
 });
 
-it("refuses a frame with a changed fragment, and a fragment without content", () => {
+it("refuses a packet with a changed fragment, and a fragment without content", () => {
   const receiver = framing();
   const sent = packets(messageOf(2000));
   sent[0]?.fill(0, 500, 510);

@@ -58,7 +58,7 @@ export const runDir = () =>
   new Option("--run-dir <dir>", "directory of the control socket").default(DEFAULT_RUN_DIRECTORY);
 
 export const stateDir = () =>
-  new Option("--state-dir <dir>", "directory where the daemon keeps its state and journal").default(
+  new Option("--state-dir <dir>", "directory where the daemon keeps its state and event log").default(
     DEFAULT_STATE_DIRECTORY,
   );
 

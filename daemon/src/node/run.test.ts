@@ -105,7 +105,7 @@ describe("systole run", () => {
     expect(composed[0]?.options.stateDirectory).toBe(join(directory, "state"));
     const client = recordingTerminal();
     expect(await status(machine, { runDir: CLIENT.runDir }, client)).toBe(0);
-    expect(client.written.out).toContain("master is stable");
+    expect(client.written.out).toContain("The cluster is stable.");
     signals.emit("SIGTERM");
     expect(await running).toBe(0);
     expect(cluster.stop).toHaveBeenCalledOnce();

@@ -9,7 +9,7 @@ import type { Installation, Paths } from "./installation.js";
 export const SILENCE = "10s";
 const NO_STANDBY = 'ANY 1 ("no standby follows")';
 /** No standby has this name, so a server that is promoted by hand acknowledges nothing. */
-export const NOBODY = standbyNames({ nodes: ["systole has not promoted this copy"], count: 1 });
+export const NOBODY = standbyNames({ nodes: ["systole has not promoted this replica"], count: 1 });
 
 // The owner may have set these too. A line is the agent's only with the value that stands here.
 const STANDBY = { restore_command: "", recovery_min_apply_delay: "0" };

@@ -59,7 +59,7 @@ it.each<[string, string, Partial<Observation>]>([
 
 it.each(["silent", "absent"] as const)("advises to check at the provider only in a cloud: %s", (result) => {
   const adviceOf = (isInCloud: boolean) => verdictOf({ ...SEEN, probed: got(result), isInCloud }).advice;
-  expect(adviceOf(true)).toMatch(/192\.0\.2\.10 is assigned to alpha.*security groups/);
+  expect(adviceOf(true)).toMatch(/assigned 192\.0\.2\.10 to alpha.*firewalls/);
   expect(adviceOf(false)).not.toContain("provider");
 });
 

@@ -66,7 +66,7 @@ function expectRefused(
   expectThat(!verdict.ok, `${what} was accepted: ${JSON.stringify(signature.slice(0, 80))}`);
 }
 
-/** The case that the authenticator refuses a frame with each of the altered signatures. */
+/** The case that the authenticator refuses a packet with each of the altered signatures. */
 function refusesAll(
   what: string,
   alter: (parts: SignatureParts) => readonly string[],
@@ -111,7 +111,7 @@ export const authenticatorContract: readonly ContractCase<AuthenticatorSubject>[
   },
   {
     id: "covers-every-byte",
-    name: "refuses a frame in which one byte has changed",
+    name: "refuses a packet in which one byte has changed",
     async run({ authenticator }) {
       const bytes = frame(200);
       const { signature } = sign(authenticator, bytes);
@@ -124,7 +124,7 @@ export const authenticatorContract: readonly ContractCase<AuthenticatorSubject>[
   },
   {
     id: "covers-the-length",
-    name: "refuses a frame that was shortened or lengthened",
+    name: "refuses a packet that was shortened or lengthened",
     async run({ authenticator }) {
       const bytes = frame(200);
       const { signature } = sign(authenticator, bytes);

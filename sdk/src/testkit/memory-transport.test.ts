@@ -64,7 +64,7 @@ describe("MemoryHub", () => {
     expect([received.a, received.b]).toEqual([["b:2"], ["a:3"]]);
   });
 
-  it("refuses a frame that is too large, and delivers nothing before start or after stop", async () => {
+  it("refuses a packet that is too large, and delivers nothing before start or after stop", async () => {
     const hub = new MemoryHub();
     const [a, b] = [hub.transport("a", "m", { maxFrameBytes: 1 }), hub.transport("b", "m")];
     await expect(a.send(bytes(1))).rejects.toMatchObject({ code: "TRANSPORT_SEND_FAILED" });

@@ -92,7 +92,7 @@ export const transportContract: readonly ContractCase<TransportSubject>[] = [
   },
   {
     id: "too-large",
-    name: "refuses a frame above the maximum size with FRAME_TOO_LARGE, and carries the next one",
+    name: "refuses a packet above the maximum size with FRAME_TOO_LARGE, and carries the next one",
     run: onStartedBench(async (bench) => {
       const tooLarge = new Uint8Array(bench.sender.supports.maxFrameBytes + 1);
       await expectCode(bench.sender.send(tooLarge), "FRAME_TOO_LARGE", "send of one byte too many");

@@ -179,7 +179,7 @@ describe("the reason of a placement", () => {
     const groups = { web: { prefer: ["alpha", "bravo"], stickiness: 500 } };
     expect(why(placed({ groups }), "web")).toBe("alpha had the highest score, 200 (bravo 100, charlie 0)");
     expect(why(placed({ groups, runs: ["web charlie"] }), "web")).toBe(
-      "it stays on charlie: score 500 (alpha 200, bravo 100)",
+      "it stays on charlie with score 500 (alpha 200, bravo 100)",
     );
     expect(why(placed({ groups, runs: ["web charlie"], moves: ["web bravo"] }), "web")).toBe(
       "an operator moved it to bravo",
@@ -200,7 +200,7 @@ describe("the reason of a placement", () => {
     const groups = { a: { prefer: ["delta"] }, web: { never: ["charlie"] } };
     const constraints = [{ kind: "apart" as const, names: ["a", "web"] as const }];
     expect(why(placed({ nodes, groups, constraints }), "web")).toBe(
-      "no node can run it: alpha is in standby; bravo is offline; the configuration forbids it on charlie; it is never to run with a, which is on delta; echo is offline, and must be fenced",
+      "alpha is in standby, bravo is offline, the configuration forbids it on charlie, it is never to run with a, which is on delta, and echo is offline, and must be fenced",
     );
   });
 

@@ -76,7 +76,7 @@ it("reports a unit that Debian has enabled, until it is disabled", async () => {
   expect(await said(alpha, "doctor")).toContain("systemd starts postgresql.service when bravo boots");
   expect((await bravo.run("pgrep postgres")).stdout).toBe("");
   await Promise.all([alpha, bravo].map((machine) => machine.must("systemctl disable postgresql")));
-  await expect.poll(() => statusOf(bravo), PATIENCE).toContain("bravo is stable");
+  await expect.poll(() => statusOf(bravo), PATIENCE).toContain("The cluster is stable.");
 });
 
 it("says which instance to write for a unit that only runs /bin/true", async () => {
@@ -150,7 +150,7 @@ it.each(["storage", "postgresql@15-main"])(
       .poll(() => said(bravo, "status"), PATIENCE)
       .toContain(`${name}.service runs on bravo, although`);
     await bravo.must(`systemctl stop ${name}`);
-    await expect.poll(() => statusOf(bravo), PATIENCE).toContain("bravo is stable");
+    await expect.poll(() => statusOf(bravo), PATIENCE).toContain("The cluster is stable.");
   },
 );
 

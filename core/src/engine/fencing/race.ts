@@ -32,7 +32,7 @@ export function livingOf(
 
 /**
  * How long it may take until it is clear which nodes are on this side. Nodes that fall silent together are found dead up to two keepalives apart,
- * so a majority has no doubt if all its nodes were heard later than that after the victim. Other sides always wait, which keeps their order.
+ * so a majority has no doubt if all its nodes were heartbeats later than that after the victim. Other sides always wait, which keeps their order.
  */
 export function doubtMs(
   victim: string,

@@ -94,7 +94,7 @@ describe("a node is deleted", () => {
   });
 
   it.each([
-    ["that is alive", ["cluster1"], "cluster1 is not dead"],
+    ["that is alive", ["cluster1"], "cluster1 is not offline"],
     ["that is this node", ["master"], "this node"],
     ["that does not exist", ["ghost"], "no node ghost"],
   ])("not one %s", (_which, nodes, reason) => {

@@ -134,7 +134,7 @@ export class Order {
     );
     const { after } = one;
     if (isMust(one) && !isMet(one, running)) {
-      const lack = (one.copies ?? 1) > 1 ? "too few copies of which run" : "which does not run";
+      const lack = (one.copies ?? 1) > 1 ? "too few instances of which run" : "which does not run";
       return because("start-order", [after], `it starts only after ${after}, ${lack}`);
     }
     const coming = group.runningHere() ? undefined : needed.find((other) => this.isAboutToStart(other));

@@ -409,7 +409,7 @@ export class RecordKeeper {
   private wayOut(): string {
     const { around, copy } = this;
     const missing = around.lacking(around.members(copy.current));
-    if (missing.length === 0) return "repair these voters; a witness may be installed anew with its secret";
+    if (missing.length === 0) return "repair these voters; a witness may be installed again with its secret";
     return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run ${advised`systole node delete ${missing} --force`}`;
   }
 

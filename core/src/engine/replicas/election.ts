@@ -117,13 +117,13 @@ export class Elections {
     if (former !== undefined)
       return because("placement", [former], `no other replica is promoted while that on ${former} may be`);
     if (starting !== undefined)
-      return because("placement", [starting], `no copy is promoted before that on ${starting} has started`);
+      return because("placement", [starting], `no instance is promoted before that on ${starting} has started`);
     const running = copies.filter((one) => order.isUp(one)).map(({ spec }) => spec.key);
     if (!hasData || running.length === 0) return undefined;
     const of = [...holders, ...running].join();
     const mayAsk = this.surveys.get(group)?.of === of || !this.notifications.isUnsettled(copies, holders);
     if (mayAsk && this.isSurveyed(group, of, world)) return undefined;
-    return because("placement", [], "the agents are asked which copy is the best");
+    return because("placement", [], "the agents are asked which instance is the best");
   }
 
   /** The copy is the failed holder, whose agent has withdrawn its score, or it fails again and again. */

@@ -48,7 +48,7 @@ export const STANDINGS: Readonly<Record<NodeStanding, string>> = {
   maintenance: "is in maintenance",
   unreachable: "is alive, and cannot be reached",
   unclean: "is offline, and must be fenced",
-  lost: "is not there",
+  lost: "is offline",
 };
 
 /** Why the instance is on this node and no other. */

@@ -106,7 +106,7 @@ function whyNotPromoted(
   const score =
     situation.state.promotion.find((one) => one.group === group.name && one.node === node)?.score ?? -1;
   return score < 0
-    ? `its agent does not allow a promotion there, for example because the copy is not up to date`
+    ? `its agent does not allow a promotion there, for example because the instance is not up to date`
     : `a group that runs with the promoted instance cannot run there, or was moved to another node; \`systole status\` lists moves and bans`;
 }
 
@@ -340,7 +340,7 @@ function restartDependents(
           )
         )
           continue;
-        step.restart = `${after}, which it starts after, is ${role === "promoted" ? "promoted" : "started"} anew`;
+        step.restart = `${after}, which it starts after, is ${role === "promoted" ? "promoted" : "started"} again`;
         changed = true;
       }
     }

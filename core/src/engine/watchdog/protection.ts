@@ -22,7 +22,7 @@ export function unprotected(
   const lacks = (text: string): Reason => because("fencing", [self], text);
   if (group.needsFencing === true && watchdog?.armed === false) return lacks(notArmed(watchdog.reason));
   if (group.runningHere) return undefined;
-  if (!hasLease) return lacks("the peers have not confirmed yet that they hear this node");
+  if (!hasLease) return lacks("the peers have not confirmed yet that they reach this node");
   return group.needsFencing === true && watchdog === undefined
     ? lacks("the watchdog is not armed yet")
     : undefined;

@@ -43,7 +43,7 @@ export class Verdicts {
     for (const peer of grant.side) {
       const { note, atMs = nowMs } = receipts.of(peer) ?? {};
       const receipt = note?.peers.get(node);
-      if (receipt === undefined) return { obstacle: `${peer} does not report when it has heard ${node}` };
+      if (receipt === undefined) return { obstacle: `${peer} does not report when it last reached ${node}` };
       sinceMs = Math.max(sinceMs, atMs - receipt.silentMs);
       waitMs = Math.max(waitMs, receipt.waitMs);
     }
@@ -65,7 +65,7 @@ export class Verdicts {
     const heard = receipts.of(node);
     if (heard !== undefined && heard.note?.byMailbox !== true) return `${node} does not read its mailbox`;
     const silentMs = nowMs - receipts.silentSinceMs(node, nowMs);
-    return silentMs < this.waitMsOf(node) ? `${node} was heard after the message was written` : undefined;
+    return silentMs < this.waitMsOf(node) ? `${node} was reachable after the message was written` : undefined;
   }
 
   /** The nodes that this daemon has never heard, and that all its living peers have just reported as off. */

@@ -186,7 +186,7 @@ async function testNode(
   // Such a device would confirm a fence without doing anything.
   const doubted = (test: DeviceTest): DeviceTest =>
     test.status === "off" && isHeard()
-      ? { ...test, problem: `it reports ${node} as off, although ${node} is heard; check the plug` }
+      ? { ...test, problem: `it reports ${node} as off, although ${node} is reachable; check the plug` }
       : test;
   const tested = (await Promise.all(levels)).map((level) => level.map(doubted));
   const ok = tested.some((level) => level.length > 0 && level.every(isUsable));

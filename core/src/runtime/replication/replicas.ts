@@ -164,7 +164,7 @@ function copiesOf({ cluster, report }: ReplicaKeeper): Copies & Pick<OfCluster, 
 }
 
 function refusalOf({ facts, report, target }: ReplicaKeeper, order: Order): string | undefined {
-  if (facts === undefined) return "the copy has not been inspected yet";
+  if (facts === undefined) return "the replica has not been inspected yet";
   const { self } = facts;
   const primary = report?.state === "primary" ? self : livePrimary(facts)?.name;
   if (facts.isMaintained) return "it is in maintenance";

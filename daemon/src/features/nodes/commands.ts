@@ -112,7 +112,7 @@ export const commands: Commands = (program, terminal, machine) => {
 const nodeCommands: Commands = (node, terminal, machine) => {
   withTokenOptions(node.command("replace"))
     .description(
-      "revoke the key of a dead node, and print the line with which a new machine joins under its name",
+      "revoke the key of an offline node, and print the line with which a new machine joins under its name",
     )
     .argument("<node>", "as `systole status` shows it")
     .option(...ACCEPT_LOSS)

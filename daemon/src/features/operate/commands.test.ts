@@ -58,7 +58,7 @@ describe("requests that last until an operator ends them", () => {
     current = { ...status, policy };
     expect((await said("status --check")).exitCode).toBe(0);
     expect((await said("status")).out).toMatch(
-      /data is disabled; `systole enable data`[^]*db must not be promoted on master/,
+      /data is disabled. Run `systole enable data`[^]*db must not be promoted on master/,
     );
     const metrics = nodeMetrics({
       status: { ...statusDocument(current), alerts: [] },
@@ -117,9 +117,9 @@ describe("the status", () => {
         attributes: { alpha: { disk: "ssd" } },
       }),
     ).toEqual([
-      "web is moved to alpha for 1 h 30 min; `systole clear web` ends that",
-      "db is banned from alpha; `systole clear db` ends that",
-      "nodes have attributes; `systole attributes list` shows them",
+      "web is moved to alpha for 1 h 30 min. Run `systole clear web` to end that.",
+      "db is banned from alpha. Run `systole clear db` to end that.",
+      "Nodes have attributes. Run `systole attributes list` to see them.",
     ]);
   });
 

@@ -56,7 +56,7 @@ export const commands: Commands = (program, terminal, machine) => {
       "<resource-or-group>",
       "as `systole status` shows it; a group restarts all its resources, a replicated one on each node in turn",
     )
-    .addOption(oneNode("restart it on this node; for a group with copies"))
+    .addOption(oneNode("restart it on this node; for a group with instances"))
     .action((name: string, options: OperateOptions & OneNode) =>
       operate(machine, { command: "restart", name, node: options.node }, options, terminal),
     );

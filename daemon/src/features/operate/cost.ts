@@ -73,7 +73,7 @@ export async function moveGroups(
       })),
       ...(lacks === undefined
         ? []
-        : [{ text: `the copy of ${one.group} on ${to} lacks ${lacks}`, needsYes: false }]),
+        : [{ text: `the replica of ${one.group} on ${to} lacks ${lacks}`, needsYes: false }]),
     ];
   });
   const lacksFiles = status !== undefined && (await warnOfFiles(machine, request, status, options, terminal));

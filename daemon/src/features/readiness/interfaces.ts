@@ -54,7 +54,7 @@ export function interfaces(context: DaemonContext): Source {
   };
 
   function addressesOn(medium: string): readonly Obstacle[] {
-    const reason = `${medium} has a link, but does not carry frames in both directions`;
+    const reason = `${medium} has a link, but does not carry packets in both directions`;
     return model()
       .groups.flatMap(({ resources }) => resources)
       .flatMap(({ name, agent }) => {

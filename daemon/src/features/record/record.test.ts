@@ -106,7 +106,7 @@ it("has the problem and each conflict among the alerts of the status", () => {
   const { alerts = [], agreement } = statusDocument(STATUS);
   expect(agreement).toEqual(STATUS.policy.agreement);
   expect(alerts.filter(({ name }) => name.startsWith("record-"))).toMatchObject([
-    { name: "record-problem", text: "a disk is full" },
+    { name: "record-problem", text: expect.stringContaining("a disk is full") },
     { name: "record-conflict", about: ["configuration"] },
     { name: "record-conflict", about: ["mode bravo"] },
   ]);

@@ -22,7 +22,7 @@ describe("an order for a copy", () => {
   it("needs a replicated resource, and a node that is heard", () => {
     expect(targetOf("web", "alpha", on("alpha")[1])).toContain("those are: db");
     expect(on("delta")[0]).toContain("there is no node delta");
-    expect(on("alpha", LOST)[0]).toBe("the copy of db on alpha is unreachable");
+    expect(on("alpha", LOST)[0]).toBe("the replica of db on alpha is unreachable");
   });
 
   it("promotes only without a primary, on a node that may serve", () => {

@@ -172,7 +172,7 @@ function nodeLines({ name, state, links, late }: Node, self: string, view: Monit
     output,
   );
   if (late === undefined) return [line];
-  const text = `heard late ${times(late.times)}, by up to ${compact(late.longestMs)}`;
+  const text = `heartbeats late ${times(late.times)}, by up to ${compact(late.longestMs)}`;
   return [line, paint(output, "yellow", fitted(`    ${text}`, width).trimEnd())];
 }
 

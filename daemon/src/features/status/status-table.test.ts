@@ -13,13 +13,12 @@ const ESC = "\u001b";
 describe("formatStatus", () => {
   it("shows the nodes and the groups as tables", () => {
     expect(`\n${formatStatus(statusDocument(sampleStatus()), plain)}`).toBe(`
-master is stable
-  every group is at home
+OK: 10.10.180.220/24/eth0:0 is served. The cluster is stable.
 
-  NODE                   STATE  WHY           PROTOCOL  LINKS
-* master                 active started       systole   eth0 up
-  cluster1               active started       heartbeat eth0 up
-  10.10.180.1            ping   started       -         eth0 up
+  NODE                   STATE     WHY           PROTOCOL  LINKS
+* master                 online    started       systole   eth0 up
+  cluster1               online    started       heartbeat eth0 up
+  10.10.180.1            reachable started       -         eth0 up
 
   GROUP                              STATE    WHERE
   10.10.180.220/24/eth0:0            started  on master
@@ -27,7 +26,7 @@ master is stable
     nginx                            started  nginx
     master is its home and is active
 
-  2 frames were refused; see --json for the reasons
+  2 packets were refused. \`systole status --json\` has the reasons.
 `);
   });
 
@@ -67,7 +66,7 @@ master is stable
       plain,
     );
     expect(text.replaceAll(/\s+/g, " ")).toContain(
-      "! cluster1 must be fenced: cluster1 is offline, and may still run its groups; attempt 3 begins in 8 s → if you are sure that its machine is off, run `systole fence confirm cluster1`",
+      "! cluster1 must be fenced, because cluster1 is offline, and may still run its groups. At present attempt 3 begins in 8 s. → If you are sure that its machine is off, run `systole fence confirm cluster1`.",
     );
   });
 
@@ -78,14 +77,14 @@ master is stable
     );
     const text = formatStatus(statusDocument({ ...sample, nodes }), plain);
     expect(text).toContain(
-      "  cluster1               active started       heartbeat eth0 up\n    weight 50, site berlin\n  10.10.180.1",
+      "  cluster1               online    started       heartbeat eth0 up\n    weight 50, site berlin\n  10.10.180.1",
     );
   });
 
   it("shows that the cluster is in transition, and the node and the home node of each group", () => {
     const status = statusDocument(sampleStatus({ stable: false, owner: "cluster1" }));
     const text = formatStatus(status, plain);
-    expect(text).toContain("master is in transition\n");
+    expect(text).toContain("\n  In transition: ");
     expect(text).toContain("on cluster1 (home master)\n");
     expect(formatStatus(statusDocument(sampleStatus({ owner: undefined })), plain)).toContain(
       "on no node (home master)",
@@ -124,7 +123,7 @@ master is stable
     const long = "a-group-with-a-name".repeat(4);
     const status = { ...sample, groups: sample.groups.map((group) => ({ ...group, key: long })) };
     const textFor = (columns?: number) => formatStatus(status, recordingTerminal(false, columns).out);
-    expect(textFor(80)).not.toContain(long);
+    expect(textFor(80)).toContain("…");
     for (const text of [textFor(120), textFor()]) {
       expect(text).toContain(long);
       expect(text).not.toContain("…");
@@ -162,9 +161,9 @@ master is stable
       statusDocument({ ...sample, policy: { ...sample.policy, isolation }, health }),
       plain,
     );
-    expect(text).toMatch(/^master is cut off from its peers\n/);
+    expect(text).toMatch(/^DEGRADED: /);
     expect(text.replaceAll(/\s+/g, " ")).toContain(
-      "! master is cut off: there is no link on eth0, so it cannot know what its peers serve",
+      "! master is cut off from its peers. It has no link on eth0.",
     );
     expect(text).toContain(`
   no other node is heard; quorum: ping unreachable (1 of 2 answer)
@@ -197,9 +196,9 @@ master is stable
     expect(formatStatus(watched, plain)).toBe(formatStatus(statusDocument(sampleStatus()), plain));
     const down = { state: "down", afterMs: 700, restarts: 6 } as const;
     expect(formatStatus(statusDocument({ ...sampleStatus(), addressGuard: down }), plain)).toContain(`
-  ! the address guard does not run: if the daemon dies now, its addresses may
-    stay on this node
-    → see the daemon's log for the reason
+  ! The guard of the VIPs does not run. If the daemon dies now, its VIPs may
+    stay on this node.
+    → Run \`journalctl -u systole\` to see why.
 `);
   });
 
@@ -224,7 +223,7 @@ master is stable
     const { coordinator: _coordinator, ...undecided } = policy;
     const said = (one: typeof policy) => formatStatus(statusDocument({ ...status, policy: one }), plain);
     expect(said({ ...undecided, record: EMPTY_RECORD })).toContain(
-      "\n  ! no node can decide where groups run, so they stay where they are\n",
+      "\n  ! No node can decide where groups run. ",
     );
     expect(said(undecided)).not.toContain("decides");
   });

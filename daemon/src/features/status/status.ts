@@ -6,6 +6,7 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import type { OneNode } from "../../kit/options.js";
 import {
+  fitted,
   sanitize,
   paint,
   sentenceLines,
@@ -137,8 +138,9 @@ export function headlineLines(status: StatusDocument, output: Output, columns: n
   const { state, text } = summaryOf(status);
   const [label, style] = HEADLINES[state];
   const calm = state === "served" && status.stable ? " The cluster is stable." : "";
+  const most = roomOf(output).columns;
   return wrapped(sanitize(`${label}: ${text}${calm}`), "", "  ", columns).map((line) =>
-    paint(output, style, line),
+    paint(output, style, line.length > most ? fitted(line, most) : line),
   );
 }
 
@@ -146,12 +148,12 @@ export function headlineLines(status: StatusDocument, output: Output, columns: n
 export function alertLines(alerts: readonly Alert[], isStill = false): readonly Sentence[] {
   return alerts.flatMap(({ level, node, text, advice, forMs = 0 }): readonly Sentence[] => {
     const notes = [
-      node !== undefined && `seen by ${node}`,
-      !isStill && forMs >= 1000 && `for ${durationText(forMs - (forMs % 1000))} so far`,
+      node !== undefined && `Seen by ${node}.`,
+      !isStill && forMs >= 1000 && `It has lasted ${durationText(forMs - (forMs % 1000))}.`,
     ].filter(Boolean);
     return [
       {
-        text: notes.length === 0 ? text : `${text} (${notes.join(", ")})`,
+        text: [text, ...notes].join(" "),
         indent: "  ",
         mark: "! ",
         style: level === "outage" ? "red" : "yellow",
@@ -192,7 +194,7 @@ function watchdogText(watchdog: NonNullable<Node["watchdog"]>, isSelf: boolean):
     .join(", ");
 }
 
-/** The node's watchdog, how it protects its frames, and the weight and site that an operator gave it. */
+/** The node's watchdog, how it protects its packets, and the weight and site that an operator gave it. */
 function nodeRemark(
   { kind, state, weight, site, frames, watchdog }: Node,
   isSelf: boolean,
@@ -405,7 +407,7 @@ function unusualFrames({ counters, sealing }: StatusDocument): number {
 }
 
 function refusedFrames(count: number): Sentence {
-  const frames = count === 1 ? "1 frame was" : `${count} frames were`;
+  const frames = count === 1 ? "1 packet was" : `${count} packets were`;
   return {
     text: `${frames} refused. \`systole status --json\` has the reasons.`,
     indent: "  ",

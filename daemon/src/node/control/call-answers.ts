@@ -6,7 +6,7 @@ import type { StatusDocument } from "../status/status-schema.js";
 export const CALL_FAILURES = [
   "unknown-node",
   "dead",
-  /** The node runs heartbeat, is heard only on a serial line, or lacks the service. */
+  /** The node runs heartbeat, is reachable only on a serial line, or lacks the service. */
   "unsupported",
   /** The node counts as alive but did not accept the call: it does not reach this one, or has just failed. */
   "silent",

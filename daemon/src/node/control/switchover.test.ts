@@ -20,7 +20,7 @@ describe("requests about a replicated resource", () => {
 
   it("say why a copy cannot be promoted", () => {
     expect(judged({ command: "move", group: "web", to: "bravo" }, UNREADY)).toEqual({
-      refused: "db cannot be promoted on bravo: the copy of db on bravo is being copied (40 %)",
+      refused: "db cannot be promoted on bravo: the replica of db on bravo is being copied (40 %)",
     });
   });
 

@@ -124,7 +124,7 @@ function directCosts(after: readonly GroupForecast[], nodes: string): Cost[] {
             of: "commits",
             cause: "copies",
             groups: [group],
-            text: `without ${nodes} the other copies of ${group} may lack ${mayLose}`,
+            text: `without ${nodes} the other replicas of ${group} may lack ${mayLose}`,
           },
         ],
   );

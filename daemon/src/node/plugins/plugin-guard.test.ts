@@ -115,7 +115,7 @@ describe("an uncaught error", () => {
     failure();
     expect(log.of("plugin.failed").at(-1)?.fields).toMatchObject({ failures: 101 });
     expect(guard.alerts().map(({ text }) => text)).toEqual([
-      `the plugin lamp has failed: bug (in work, at ${root}/lamp/index.js:3)`,
+      `The plugin lamp has failed. Reason: bug (in work, at ${root}/lamp/index.js:3).`,
     ]);
     nowMs += SHOWN_MS;
     expect(guard.alerts()).toEqual([]);

@@ -56,7 +56,7 @@ export const REPLICATION_PROBLEMS = {
     why: "[Reason: {why}.]",
     matters: ONE_LESS,
     advice: "Mend that on {node}, or replace damaged data with `systole recopy {group} {node}`.",
-    meaning: "The server of a copy has ended, or a step such as a rewind has failed.",
+    meaning: "The server of a replica has ended, or a step such as a rewind has failed.",
     ofCluster: true,
   },
   "replica-blocked": {
@@ -64,7 +64,7 @@ export const REPLICATION_PROBLEMS = {
     why: "[Reason: {why}.]",
     matters: ONE_LESS,
     advice: "To replace its data with the primary's, run `systole recopy {group} {node}`.",
-    meaning: "Only an operator can decide what becomes of the data of a copy.",
+    meaning: "Only an operator can decide what becomes of the data of a replica.",
     ofCluster: true,
   },
   "replica-hindered": {

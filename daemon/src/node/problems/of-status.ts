@@ -32,7 +32,7 @@ export const STATUS_PROBLEMS = {
     why: "Reason: {why}.",
     matters: "No group can move between nodes that cannot reach each other.",
     advice: "Repair the network, and run `systole status` on the other node meanwhile.",
-    meaning: "Another member still hears the node that had the group, so it is left there.",
+    meaning: "Another member still reaches the node that had the group, so it is left there.",
     subject: "group",
   },
   "group-moving": {

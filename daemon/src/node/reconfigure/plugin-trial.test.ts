@@ -34,7 +34,7 @@ it.each([
 ])("holds it against an edit that %s it", (_what, before) => {
   expect(trialOf({ path: ["plugins"], before, after: [LAMP] })).toEqual({
     isPending: true,
-    failing: { lamp: "the plugin lamp has failed: no socket" },
+    failing: { lamp: "The plugin lamp has failed. Reason: no socket." },
     excused: [],
   });
 });

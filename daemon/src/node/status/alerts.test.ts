@@ -43,14 +43,14 @@ describe("a group that no node serves", () => {
   it("is an outage, which comes before all other alerts and has advice", () => {
     const [first, ...others] = said({ ...down({ state: "failed" }), problems: ["two nodes have one uuid"] });
     expect(first).toMatchObject({ level: "outage", name: "group-unserved", about: [GROUP] });
-    expect(first?.text).toBe(`no node serves ${GROUP}: it failed on cluster1, and no node can take it`);
+    expect(first?.text).toBe(`${GROUP} is down. Reason: it failed on cluster1, and no node can take it.`);
     expect(first?.advice).toContain(`systole cleanup ${GROUP}`);
     expect(others.map(({ name }) => name)).toEqual(["node-problem"]);
   });
 
   it("counts as moving for a minute, and then as an outage, even if the cluster is still in transition", () => {
     const moving = (ms: number) => ({ ...down({}, { stable: false }), unserved: new Map([[GROUP, ms]]) });
-    expect(names(moving(MOVE_MS - 1))).toEqual(["degraded group-moving"]);
+    expect(names(moving(MOVE_MS - 1))).toEqual(["outage group-moving"]);
     expect(names(moving(MOVE_MS))).toEqual(["outage group-unserved"]);
     expect(said(moving(MOVE_MS))[0]?.forMs).toBe(MOVE_MS);
   });
@@ -80,9 +80,10 @@ describe("a group that no node serves", () => {
     expect(alert?.text).toContain("g0, g1, g2, g3, g4 and 245 more");
   });
 
-  it("is reported as not served by the nodes that are heard, because it may run on a silent one", () => {
-    const status = { ...down(), nodes: without("cluster1", "silent").nodes };
-    expect(said(status)[0]?.text).toMatch(/^no node that master hears serves /);
+  it("is down only as far as a node without a quorum can see, because it may run on an unreachable one", () => {
+    const isolation = { policy: "release", rule: "denied", serves: false, why: "no quorum", quorum: [] } as const;
+    const status = { ...down({}, { isolation }), nodes: without("cluster1", "silent").nodes };
+    expect(statusDocument(status).summary?.text).toBe(`${GROUP} is down, as far as master can see.`);
   });
 
   it("is no outage if the quorum names another node that has it", () => {
@@ -95,7 +96,7 @@ describe("a group that no node serves", () => {
     } as const;
     const alerts = said(down({}, { isolation }));
     expect(alerts.map(({ name }) => name)).toEqual(["may-not-serve"]);
-    expect(alerts[0]?.text).toContain("witness: cluster1 holds it");
+    expect(alerts[0]?.text).toContain("witness says that cluster1 holds it");
     const unknown = [{ name: "majority", answer: { kind: "denied" } }] as const;
     expect(names(down({}, { isolation: { ...isolation, quorum: unknown } }))).toContain(
       "outage group-unserved",
@@ -105,7 +106,7 @@ describe("a group that no node serves", () => {
   it("is no outage in maintenance", () => {
     const record = { ...EMPTY_RECORD, maintenance: [GROUP] };
     expect(names(down({}, { record, coordinator: "master" }))).toEqual([
-      "degraded group-left-alone",
+      "outage group-left-alone",
       "degraded maintenance",
     ]);
   });
@@ -126,7 +127,7 @@ describe("a group that runs on many nodes", () => {
   it("is degraded when one of its copies has failed", () => {
     const failed = ({ home }: GroupView) =>
       home === "bravo" ? { state: "failed" as const, why: "no licence" } : {};
-    expect(said(copies(failed)).map(({ text }) => text)).toEqual(["db@bravo has failed: no licence"]);
+    expect(said(copies(failed)).map(({ text }) => text)).toEqual(["db@bravo has failed. Reason: no licence."]);
   });
 
   it("needs a promoted copy if it is promotable", () => {
@@ -144,7 +145,7 @@ describe("while every group is served, an alert reports", () => {
     expect(said(without("cluster1", "silent"))[0]).toMatchObject({
       level: "degraded",
       name: "node-silent",
-      text: "cluster1 is unreachable; no node can take over if master fails",
+      text: "cluster1 is offline. Its heartbeats have stopped. No node can take over if master fails.",
     });
     expect(names(without("cluster1", "stopped"))).toEqual(["degraded node-stopped"]);
     expect(names(without("10.10.180.1", "silent"))).toEqual(["degraded ping-node-silent"]);
@@ -156,7 +157,7 @@ describe("while every group is served, an alert reports", () => {
       const nodes = status.nodes.map((node) => ({ ...node, generation }));
       return said({ ...status, nodes, counters: { ...status.counters, framesRefused } })[0]?.advice;
     };
-    expect(adviceWith(0, { "unknown-key": 60 })).toContain("compare the keys");
+    expect(adviceWith(0, { "unknown-key": 60 })).toContain("compare `systole keys status`");
     expect(adviceWith(0, {})).toContain("check its machine");
     expect(adviceWith(7, { "unknown-key": 60 })).toContain("check its machine");
   });
@@ -177,9 +178,9 @@ describe("while every group is served, an alert reports", () => {
       ],
     };
     expect(said(status).map(({ name, text }) => `${name}: ${text}`)).toEqual([
-      "disk-full: master cannot write its state (/s) and its journal (/s/journal): the disk is full",
-      "link-dead: cluster1 is unreachable over eth1",
-      "quorum-silent: the quorum witness is not available: connection refused",
+      "disk-full: master cannot write its state (/s) and its journal (/s/journal). Reason: the disk is full.",
+      "link-dead: cluster1 is unreachable over eth1. Its other links still work.",
+      "quorum-silent: The quorum witness is unreachable. Reason: connection refused.",
     ]);
   });
 
@@ -207,8 +208,8 @@ describe("while every group is served, an alert reports", () => {
     };
     const alerts = said({ ...sample, policy: { ...sample.policy, record, coordinator: "master" } });
     expect(alerts.map(({ advice }) => advice)).toEqual([
-      "`systole node online cluster1` ends that",
-      "`systole maintenance off` ends that",
+      "Run `systole node online cluster1` to end that.",
+      "Run `systole maintenance off` to end that.",
     ]);
   });
 });
@@ -230,7 +231,7 @@ describe("a group that no other node would take over", () => {
   it("has no standby that may be promoted", () => {
     expect(names(withCopies({}))).toEqual([]);
     expect(said(withCopies({ unfitToPromote: true })).map(({ text }) => text)).toEqual([
-      "no other node would take over db: its agent does not permit a promotion on bravo",
+      "No node can take over db. Reason: its agent does not permit a promotion on bravo.",
     ]);
   });
 });

@@ -24,7 +24,7 @@ it("names the groups that no node would take over, as a problem only while there
   });
   const policy = { ...status.policy, coordinator: "master", record: { ...EMPTY_RECORD, wishes: [wish] } };
   expect(statusDocument({ ...status, policy }).alerts).toMatchObject([
-    { name: "no-spare", text: expect.stringContaining("no node would serve batch without alpha") },
+    { name: "no-spare", text: expect.stringContaining("If alpha fails, batch stops.") },
   ]);
 });
 

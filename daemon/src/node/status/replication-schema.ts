@@ -32,7 +32,7 @@ const Copy = v.object({
     v.number(),
     "while there is no primary: when its last write was made, in milliseconds since 1970",
   ),
-  isSynchronous: described(v.boolean(), "true: commits wait for it, or for another such copy"),
+  isSynchronous: described(v.boolean(), "true: commits wait for it, or for another such replica"),
   isCurrent: described(
     v.boolean(),
     "true: its data is a copy of the latest primary's, although it may be behind",

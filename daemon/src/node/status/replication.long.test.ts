@@ -59,7 +59,7 @@ describe("the status of a replicated resource", () => {
     const why = "only bravo may have the latest writes";
     const status = documentOf({ hasPrimary: false, view: { why }, copies: { alpha: { state: "waiting" } } });
     expect(status.alerts).toMatchObject([
-      { name: "no-primary", about: ["db", "web"], text: `db has no primary, so no node serves web: ${why}` },
+      { name: "no-primary", about: ["db", "web"], text: `db has no primary, so web is down too. Reason: ${why}.` },
     ]);
     expect(checkCode(status)).toBe(7);
     expect(status.groups.filter(({ role }) => role !== undefined)).toEqual([]);
@@ -73,11 +73,11 @@ describe("shortfallOf", () => {
   it.each<[Scene, Scene, string | undefined]>([
     [{}, {}, undefined],
     [STOPPED, STOPPED, undefined],
-    [{}, STOPPED, "the copy of db on bravo is stopped"],
+    [{}, STOPPED, "the replica of db on bravo is stopped"],
     [
       {},
       { copies: { bravo: { state: "following", lagBytes: 2 ** 30 } } },
-      "the copy of db on bravo follows, but is 1 GiB behind",
+      "the replica of db on bravo follows, but is 1 GiB behind",
     ],
     [{}, { view: UNSAFE }, `a failover of db is not safe yet: ${UNSAFE.why}`],
     [{}, { view: { ...UNSAFE, hasAutomaticFailover: false } }, undefined],

@@ -111,7 +111,7 @@ const Node = v.object({
   weight: optional(Count, "as set by `systole node weight`; absent: 100"),
   frames: optional(
     v.picklist(["sealed", "signed", "nothing"]),
-    "how the node protects its frames; absent for this node, and when this node does not encrypt packets",
+    "how the node protects its packets; absent for this node, and when this node does not encrypt packets",
   ),
   site: optional(v.string(), "as set by `systole node site`; absent: none"),
   links: v.array(v.object({ name: v.string(), state: v.picklist(["up", "dead"]) })),
@@ -340,7 +340,7 @@ const Status = v.object({
   ),
   unheardBy: optional(
     v.array(v.string()),
-    "peers that the answering node hears, and that do not reach it; absent: none",
+    "peers that the answering node reaches, and that do not reach it; absent: none",
   ),
   coordinator: optional(
     v.nullable(v.string()),

@@ -6,6 +6,7 @@ import type { JournalEntry } from "../../../../daemon/src/node/journal/journal-e
 import { newAlert, declarationOf } from "../../../../daemon/src/node/problems/problems.js";
 import { alertsOf } from "../../../../daemon/src/node/status/alerts.js";
 import type { Alert, StatusDocument } from "../../../../daemon/src/node/status/status-schema.js";
+import { summaryOf } from "../../../../daemon/src/node/status/summary.js";
 import { Incidents } from "../../../../plugins/alerts/src/incidents/incidents.js";
 import { EMPTY_LEDGER, type Ledger } from "../../../../plugins/alerts/src/incidents/ledger.js";
 
@@ -66,7 +67,8 @@ function statusOf(node: string): StatusDocument {
     counters: { framesRefused: {}, framesSent: 0, framesReceived: 0 },
     ...shown,
   };
-  return { ...status, alerts: alertsOf(status, problems.get(node)) };
+  const alerts = alertsOf(status, problems.get(node));
+  return { ...status, alerts, summary: summaryOf({ ...status, alerts }) };
 }
 
 function startDaemon(self: string): void {
@@ -141,7 +143,7 @@ describe("a lost node", () => {
       await pass(10 * MINUTE, 5);
       place("alpha");
       await pass(2 * MINUTE);
-      expect(titles()).toEqual(["bravo: alpha is unreachable", "bravo: Resolved: alpha is unreachable"]);
+      expect(titles()).toEqual(["bravo: alpha is offline", "bravo: Resolved: alpha is offline"]);
     },
   );
 
@@ -153,7 +155,7 @@ describe("a lost node", () => {
       for (const name of looking) daemons.get(name)?.step();
       place("alpha");
       await pass(MINUTE);
-      expect(titles().join("\n")).toMatch(/^bravo: (alpha \w+ not heard)\nbravo: Resolved: \1$/);
+      expect(titles().join("\n")).toMatch(/^bravo: (alpha \w+ offline)\nbravo: Resolved: \1$/);
     },
   );
 
@@ -161,7 +163,7 @@ describe("a lost node", () => {
     shown = { health: undefined };
     place("alpha", "unplugged");
     await pass(2 * MINUTE);
-    expect(titles()).toEqual(["bravo: alpha is unreachable"]);
+    expect(titles()).toEqual(["bravo: alpha is offline"]);
   });
 
   it("that was deleted, and is started again, reports nothing", async () => {
@@ -200,7 +202,7 @@ describe("a lost node", () => {
     await pass(2 * MINUTE);
     place("alpha");
     await pass(2 * MINUTE);
-    expect(titles()).toEqual(["bravo: alpha is unreachable", "bravo: Resolved: alpha is unreachable"]);
+    expect(titles()).toEqual(["bravo: alpha is offline", "bravo: Resolved: alpha is offline"]);
   });
 
   it("that gets its link back is silent until it hears its peers, even if it may serve alone", async () => {
@@ -211,7 +213,7 @@ describe("a lost node", () => {
     await pass(35);
     place("alpha");
     await pass(MINUTE, 2);
-    expect(titles()).toEqual(["bravo: alpha is unreachable", "bravo: Resolved: alpha is unreachable"]);
+    expect(titles()).toEqual(["bravo: alpha is offline", "bravo: Resolved: alpha is offline"]);
   });
 
   it("is reported by the next node if the reporter is lost before it has spoken", async () => {
@@ -219,7 +221,7 @@ describe("a lost node", () => {
     await pass(2);
     place("alpha", "off");
     await pass(MINUTE);
-    expect(titles()).toEqual(["bravo: charlie is unreachable (and 1 more)"]);
+    expect(titles()).toEqual(["bravo: charlie is offline (and 1 more)"]);
   });
 
   it("is not reported again by new daemons", async () => {
@@ -229,7 +231,7 @@ describe("a lost node", () => {
     await pass(MINUTE);
     place("charlie");
     await pass(MINUTE);
-    expect(titles()).toEqual(["alpha: charlie is unreachable", "alpha: Resolved: charlie is unreachable"]);
+    expect(titles()).toEqual(["alpha: charlie is offline", "alpha: Resolved: charlie is offline"]);
   });
 
   it("is told by the nodes themselves if all were lost", async () => {
@@ -246,7 +248,7 @@ describe("a lost node", () => {
     place("alpha");
     happens("alpha", "group.yielded", { group: "web", to: "bravo" });
     await pass(2 * MINUTE);
-    expect(titles()).toEqual(["bravo: alpha is unreachable", "bravo: Resolved: alpha is unreachable"]);
+    expect(titles()).toEqual(["bravo: alpha is offline", "bravo: Resolved: alpha is offline"]);
   });
 
   it("that has served beside its peers is named as such", async () => {
@@ -271,7 +273,7 @@ describe("planned work", () => {
     await pass(10 * MINUTE, 10);
     expect(titles()).toEqual([]);
     await pass(6 * MINUTE, 10);
-    expect(titles()).toEqual(["alpha: the daemon of bravo was stopped"]);
+    expect(titles()).toEqual(["alpha: bravo is offline"]);
   });
 
   it("is no incident, unless a drill fails", async () => {
@@ -286,7 +288,7 @@ describe("planned work", () => {
     for (const name of NODES)
       happens(name, "drill.failed", { group: "web", result: "failed", reason: "no answer" });
     await pass(10);
-    expect(titles()).toEqual(["alpha: the drill of web has failed"]);
+    expect(titles()).toEqual(["alpha: The drill of web has failed"]);
   });
 });
 
@@ -352,11 +354,28 @@ describe("a lasting problem", () => {
     await pass(3 * MINUTE, 2);
     place("charlie", "stopped");
     await pass(3 * MINUTE, 2);
-    expect(titles()).toEqual(["alpha: /etc/site.pem has expired (on charlie)"]);
+    expect(titles()).toEqual(["alpha: /etc/site.pem has expired"]);
     problems.clear();
     place("charlie");
     await pass(MINUTE);
-    expect(titles().slice(1)).toEqual(["alpha: Resolved: /etc/site.pem has expired (on charlie)"]);
+    expect(titles().slice(1)).toEqual(["alpha: Resolved: /etc/site.pem has expired"]);
+  });
+
+  it("gets no update with an outage or a lost node, which are incidents of their own", async () => {
+    const ports = { group: "web", node: "alpha", ports: "80/tcp", former: "alpha" };
+    const otherPorts = newAlert("group-listens-otherwise", ["web"], ports);
+    problems.set("alpha", [otherPorts]);
+    await pass(20);
+    place("charlie", "off");
+    await pass(20);
+    const firewall = { group: "web", node: "alpha", reason: "port 443 is blocked", advice: "Open it." };
+    problems.set("alpha", [otherPorts, newAlert("group-unreachable", ["web"], firewall)]);
+    await pass(20);
+    expect(messages.map(({ name }) => name)).toEqual(Array(3).fill("incident.opened"));
+    expect(messages.at(-1)?.fields).toMatchObject({
+      title: "Outage: web runs on alpha, but clients cannot reach it",
+      text: expect.stringMatching(/^web is down\./),
+    });
   });
 
   it("hides neither the end of a fault that began with it, nor the next one", async () => {
@@ -368,10 +387,10 @@ describe("a lasting problem", () => {
       await pass(3 * MINUTE, 2);
     }
     expect(titles()).toEqual([
-      "alpha: bravo is unreachable (and 1 more)",
-      "alpha: Update: /etc/site.pem has expired (on alpha)",
-      "alpha: bravo is unreachable",
-      "alpha: Resolved: bravo is unreachable",
+      "alpha: bravo is offline (and 1 more)",
+      "alpha: Update: /etc/site.pem has expired",
+      "alpha: bravo is offline",
+      "alpha: Resolved: bravo is offline",
     ]);
   });
 
@@ -389,7 +408,7 @@ describe("a lasting problem", () => {
     await pass(30);
     expect(messages.at(-1)).toMatchObject({
       node: "bravo",
-      fields: { text: expect.stringContaining("charlie is unreachable") },
+      fields: { text: expect.stringContaining("charlie is offline") },
     });
   });
 });
@@ -415,14 +434,14 @@ describe("a fault that comes back", () => {
     }
     place("charlie", "off");
     await pass(10);
-    expect(titles().at(-1)).toBe("alpha: charlie is unreachable");
+    expect(titles().at(-1)).toBe("alpha: charlie is offline");
   });
 });
 
 it("the failures of 60 groups are one short message", async () => {
   for (let number = 0; number < 60; number += 1) crash("bravo", `g${number}`);
   await pass(20);
-  expect(titles()).toEqual(["alpha: bravo finds that g0-server has failed (and 59 more)"]);
+  expect(titles()).toEqual(["alpha: g0-server has failed on bravo (and 59 more)"]);
   expect(String(messages[0]?.fields["text"]).split("\n").length).toBeLessThan(25);
 });
 

@@ -77,6 +77,6 @@ it("ends the subscriptions of a process that is gone, and fails the calls to it"
   await expect(listener?.()).rejects.toThrow("gone");
 });
 
-it("refuses a frame that is too long before reading it", () => {
+it("refuses a packet that is too long before reading it", () => {
   expect(() => messagesFrom(() => Buffer.from("text")).next()).toThrow("a message has 1952807028 bytes");
 });
