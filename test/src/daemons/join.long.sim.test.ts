@@ -171,7 +171,7 @@ it("deletes a node with its key and its requests, and lets its machine replace a
 
   charlie.cutPower();
   await cluster.until(() => mike.must("node replace charlie"));
-  expect(await mike.must("invite")).toContain("while charlie is dead");
+  expect(await mike.must("invite")).toContain("while charlie is offline");
   expect(await ask(delta, `${await invited("node replace charlie")} --node charlie`)).toMatchObject(DONE);
   await healthy([mike, bravo, delta]);
   expect(textOf(bravo)).toContain("charlie: { address: 192.0.2.4 }");

@@ -357,7 +357,7 @@ describeInLab("operating PostgreSQL on one node, and on two without a witness", 
     await native.until("the outage", async () => (await systole("status")).includes("! db has no primary"));
     const refused = await native.lab.run("alpha", "promote", "db", "alpha");
     expect([refused.code, native.primary()]).toEqual([1, undefined]);
-    expect(refused.stderr).toMatch(/may lose all that bravo[^]*Make sure that bravo is off/);
+    expect(refused.stderr).toMatch(/may lose all that bravo[^]*Make sure that bravo is powered off/);
     await systole("promote", "db", "alpha", "--accept-loss");
     expect(primary().name).toBe("alpha");
     await systole("clear");
