@@ -29,7 +29,13 @@ function account(faults: (cluster: SimulatedCluster) => unknown, scene = THREE) 
     return counters.families(["web"])[0]?.samples[0]?.value;
   };
   const explainedMs = timelines.flatMap(({ unserved }) => unserved.map(({ ms }) => ms));
-  return { historyMs: lengthOf(spans, "unserved"), explainedMs: [...new Set(explainedMs)], counted };
+  const faultsSeen = spans.flatMap(({ fault }) => fault ?? []);
+  return {
+    faultsSeen,
+    historyMs: lengthOf(spans, "unserved"),
+    explainedMs: [...new Set(explainedMs)],
+    counted,
+  };
 }
 
 it.each<[string, (cluster: SimulatedCluster) => unknown, string]>([
@@ -42,6 +48,12 @@ it.each<[string, (cluster: SimulatedCluster) => unknown, string]>([
   expect(explainedMs).toEqual([historyMs]);
   // A node hears of a stop on another one a moment later.
   expect(Math.abs(1000 * Number(counted(node, 0)) - historyMs)).toBeLessThan(2);
+});
+
+it("the loss of a ping node is a fault", () => {
+  const scene = "cluster alpha bravo, around ping, deadtime 1s, keepalive 100ms, auto_failback off";
+  const { faultsSeen } = account((cluster) => cluster.cut("alpha", "gateway"), scene);
+  expect(faultsSeen).toEqual([expect.stringContaining("bravo reaches more ping nodes than alpha")]);
 });
 
 it("a daemon that wakes after the takeover does not erase the outage", () => {

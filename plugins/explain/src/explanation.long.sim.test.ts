@@ -47,7 +47,7 @@ describe("the explanation of a dead node", () => {
     const text = told(journals, ["bravo"], { name: "web" });
     // The order of the steps, without their exact words.
     expect(text).toMatch(
-      /last time[^]*declares alpha dead[^]*as fenced[^]*claims web[^]*has started web[^]*not served for/,
+      /last heartbeat[^]*declares alpha dead[^]*as fenced[^]*claims web[^]*has started web[^]*not served for/,
     );
     await golden("fenced", text);
     await golden("fenced-node", told(journals, ["bravo"], { name: "alpha" }));

@@ -27,14 +27,29 @@ export function placementOf({ groups }: StatusDocument): readonly Placement[] {
   );
 }
 
-/** Call it before the nodes start. The primary is rated best, and a replica that cannot take over is not rated. */
-export function rateReplicas(cluster: SimulatedCluster, status: StatusDocument): void {
+/** The losses after which, by the forecast, replication would keep a group from being served. The simulator has no replication of its own. */
+export function replicationRisks({
+  forecast = [],
+}: StatusDocument): readonly (Placement & { readonly why: string })[] {
+  return forecast.flatMap(({ group, risks }) =>
+    risks.flatMap(({ cause, without: node, why }) => (cause === "copies" ? { group, node, why } : [])),
+  );
+}
+
+/**
+ * Call it before the nodes start. The primary is rated best, and a replica that cannot take over is not rated. `isPlanned`: the primary will hand over
+ * cleanly, so the forecast of its loss does not apply.
+ */
+export function rateReplicas(cluster: SimulatedCluster, status: StatusDocument, isPlanned: boolean): void {
   const { promotionScores } = cluster;
-  for (const { resource, copies } of status.replication ?? [])
+  const risks = isPlanned ? [] : replicationRisks(status);
+  for (const { resource, group, primary, copies } of status.replication ?? []) {
+    const hasSuccessor = !risks.some((risk) => risk.group === group && risk.node === primary);
     for (const { node, state } of copies) {
       if (state === "primary") promotionScores.set(`${node} ${resource}`, 2);
-      else if (state !== "following") promotionScores.delete(`${node} ${resource}`);
+      else if (state !== "following" || !hasSuccessor) promotionScores.delete(`${node} ${resource}`);
     }
+  }
 }
 
 /** `settle` runs the cluster until it is stable. `serversOf` returns the nodes that serve a group. */

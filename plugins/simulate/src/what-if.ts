@@ -1,7 +1,7 @@
 // Runs one cluster with the faults that were asked for, then repairs everything, and records what happens.
 import type { StatusDocument } from "@systole/daemon/internal";
 import { Narrator, Outages, type GroupTimes, type Happening, type SimulatedCluster } from "@systole/sim";
-import { enterState, offlineNodes, placementOf, rateReplicas } from "./present-state.js";
+import { enterState, offlineNodes, placementOf, rateReplicas, replicationRisks } from "./present-state.js";
 import type { Start } from "./running-cluster.js";
 import type { Setting } from "./simulated-cluster.js";
 import { describeStep, type TimedStep } from "./steps.js";
@@ -47,7 +47,8 @@ export function whatIf(setting: Setting, from: Start, steps: readonly TimedStep[
   const { cluster } = setting.stage(seed);
   const status = "status" in from ? from.status : undefined;
   const start = status === undefined ? "fresh" : "present";
-  if (status !== undefined) rateReplicas(cluster, status);
+  const isPlanned = steps.every(({ deed }) => deed === "stop" || deed === "standby");
+  if (status !== undefined) rateReplicas(cluster, status, isPlanned);
   for (const name of cluster.names) cluster.start(name);
   const play = new Play(cluster, setting);
   const bootMs = play.boot(status);
@@ -67,7 +68,6 @@ export function whatIf(setting: Setting, from: Start, steps: readonly TimedStep[
 function caveatsOf(status: StatusDocument, play: Play): readonly string[] {
   const unreachable = offlineNodes(status).filter(({ reason }) => reason !== "stopped");
   const misplaced = placementOf(status).filter(({ group, node }) => !play.servers(group).includes(node));
-  const unsafe = (status.replication ?? []).filter(({ isFailoverSafe }) => !isFailoverSafe);
   return [
     ...unreachable.map(
       ({ name }) => `${status.node} cannot reach ${name}, which is simulated as powered off.`,
@@ -75,9 +75,8 @@ function caveatsOf(status: StatusDocument, play: Play): readonly string[] {
     ...misplaced.map(
       ({ group, node }) => `${group} runs on ${node}, but the simulation could not put it there.`,
     ),
-    ...unsafe.map(
-      ({ group }) =>
-        `A failover of ${group} is not safe now, and replication is not simulated. Run \`systole status\` to see why.`,
+    ...replicationRisks(status).map(
+      ({ group, node, why }) => `If ${node} fails, ${group} is not served, because ${why}.`,
     ),
   ];
 }

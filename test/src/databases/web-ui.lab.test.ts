@@ -53,14 +53,20 @@ describeInLab("the web UI with PostgreSQL", { timeout: 180_000 }, () => {
     await textOf(region("In the last day")).toMatch(/moved to bravo.*requested by operator/);
   });
 
-  it("simulates the loss of the new primary, with a node in standby", async () => {
+  it("simulates the loss of the new primary as the forecast does, also with a node in standby", async () => {
     await native.whole();
+    await textOf(region("Groups")).toContain("a failover is safe");
+    await follow("What if");
+    await page.getByRole("button", { name: "Simulate" }).click();
+    await textOf(region("What happens")).toMatch(/db\s+bravo\s+(alpha|charlie)\s+[\d.]+ s/);
+    await follow("Now");
     const alpha = region("Nodes").getByRole("listitem", { name: "alpha" });
     await act(alpha.getByText("Put in standby"), "Put alpha in standby");
     await textOf(alpha).toMatch(/standby[^]*Bring online/);
+    await textOf(region("Groups")).toContain("a failover is not safe");
     await follow("What if");
     await page.getByRole("button", { name: "Simulate" }).click();
-    await textOf(region("What happens")).toMatch(/db\s+bravo\s+charlie\s+[\d.]+ s/);
+    await textOf(region("What happens")).toMatch(/db\s+bravo\s+no node\s+does not end/);
   });
 
   it("calls a group in maintenance not monitored", async () => {
@@ -69,7 +75,7 @@ describeInLab("the web UI with PostgreSQL", { timeout: 180_000 }, () => {
     await native.lab.systole("bravo", "maintenance", "on");
     await follow("Now");
     await textOf(page.locator("h1")).toMatch(/not monitored\.$/);
-    await textOf(region("Groups")).toMatch(/0 of \d served[^]*on bravo, not monitored/);
+    await textOf(region("Groups")).toMatch(/2 not monitored[^]*on bravo, not monitored/);
     expect(await region("Groups").locator(".heading .good").count()).toBe(0);
   });
 

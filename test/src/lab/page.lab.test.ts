@@ -117,6 +117,34 @@ describeInLab("the web UI", () => {
     await expect.poll(() => page.title(), PATIENTLY).toBe("✔ shop – Systole");
   });
 
+  it("names the cause of a move that has failed", async () => {
+    const charlie = lab.cluster.node("charlie");
+    await follow("db");
+    charlie.write([{ path: BROKEN, text: "port 80 is in use\n" }]);
+    await row("charlie").getByText("Move here").click();
+    await button("Move db to charlie").click();
+    await textOf(page.getByRole("dialog")).toMatch(
+      /db could not start on charlie\. Cause: .*port 80 is in use/,
+    );
+    await page.keyboard.press("Escape");
+    expect(await row("charlie").innerText()).not.toContain("moved here");
+    charlie.remove(BROKEN);
+    for (const command of ["clear", "cleanup"]) await lab.cluster.systole("bravo", command, "db");
+    await follow("Now");
+    await expect.poll(() => page.title(), PATIENTLY).toBe("✔ shop – Systole");
+  });
+
+  it("shows the plan in an open dialog when the server answers again", async () => {
+    await follow("db");
+    await page.route("**/api/plan", (route) => route.abort());
+    await button("Restart …").click();
+    await textOf(page.getByRole("dialog")).toContain("does not answer");
+    await page.unrouteAll();
+    expect(await planSteps()).toContain("start db on bravo");
+    await page.keyboard.press("Escape");
+    await follow("Now");
+  });
+
   it("closes a dialog when the operator goes back", async () => {
     await follow("web");
     await button("Restart …").click();

@@ -58,8 +58,10 @@ export function Groups({ groups, status, history, period }: GroupsProps): VNode 
     </div>
   );
   const served = groups.filter((group) => troubleOf(group) === undefined).length;
+  const { length: unmonitored } = status.summary.unmonitored;
+  const count = `${served} of ${groups.length} served${unmonitored > 0 ? `, ${unmonitored} not monitored` : ""}`;
   return (
-    <Section title="Groups" count={`${served} of ${groups.length} served`} aside={controls}>
+    <Section title="Groups" count={count} aside={controls}>
       <ul class={found.length > FEW_GROUPS ? "groups many" : "groups"}>
         {shown.map(({ group, rank }) => (
           <GroupItem key={group.name} group={group} hasProblem={rank > 0} status={status} history={history} />

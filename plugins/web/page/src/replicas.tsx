@@ -78,7 +78,7 @@ export function Risks({ group: { risks, replication, isMonitored } }: { group: G
 export function Replicas({ replication }: { replication: Replication }): VNode {
   return (
     <div class="row detail">
-      <span>
+      <span class="reason">
         <Failover replication={replication} />
       </span>
       {replication.copies
