@@ -51,7 +51,8 @@ it.each<[string, (cluster: SimulatedCluster) => unknown, string]>([
 });
 
 it("the loss of a ping node is a fault", () => {
-  const scene = "cluster alpha bravo, around ping, deadtime 1s, keepalive 100ms, auto_failback off";
+  const scene =
+    "cluster alpha bravo, around ping, deadtime 1s, keepalive 100ms, auto_failback off, special ipfail";
   const { faultsSeen } = account((cluster) => cluster.cut("alpha", "gateway"), scene);
   expect(faultsSeen).toEqual([expect.stringContaining("bravo reaches more ping nodes than alpha")]);
 });

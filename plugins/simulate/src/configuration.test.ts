@@ -27,7 +27,7 @@ it("simulates a cluster with mode `enforce` without the secret keys of the other
   const configuration = await readConfiguration(machine, { haDir: made.path }, seedMachine());
   if (!configuration.ok) throw new Error(configuration.problems.map(({ message }) => message).join("; "));
   const { assumptions, stage } = settingOf(configuration.nodes, configuration.signs, 500);
-  expect(assumptions.join("; ")).toContain("the secret keys of other nodes are not here");
+  expect(assumptions.join("; ")).toContain("the nodes accept each other's keys");
   const { cluster } = stage(1);
   for (const name of cluster.names) cluster.start(name);
   cluster.until(() => cluster.serving("nginx").length === 1 && cluster.stable(), 60_000, "served");

@@ -3,31 +3,31 @@ import { isProblem } from "@systole/daemon/internal/host";
 import type { Seen } from "./cluster-watch.js";
 import { groupNames, servesHere } from "./metrics.js";
 
-export interface Verdict {
+export interface CheckResult {
   readonly status: 200 | 404 | 503;
   readonly reason: string;
   /** More about it, for people and programs. */
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
-const yes = (reason: string, details?: Verdict["details"]): Verdict => ({
+const yes = (reason: string, details?: CheckResult["details"]): CheckResult => ({
   status: 200,
   reason,
   ...(details && { details }),
 });
-const no = (reason: string, details?: Verdict["details"]): Verdict => ({
+const no = (reason: string, details?: CheckResult["details"]): CheckResult => ({
   status: 503,
   reason,
   ...(details && { details }),
 });
 
 /** `/live`: the daemon works. */
-export function liveness({ status, pid, version }: Seen): Verdict {
+export function liveness({ status, pid, version }: Seen): CheckResult {
   return yes(`the daemon of ${status.node} answers`, { pid, version });
 }
 
 /** `/ready`: this node may run groups, so others can hand theirs over. */
-export function readiness({ status }: Seen): Verdict {
+export function readiness({ status }: Seen): CheckResult {
   const { node, nodes, isolation, record, health } = status;
   const state = nodes.find(({ name }) => name === node)?.state ?? "init";
   const mode = record?.modes[node];
@@ -38,12 +38,15 @@ export function readiness({ status }: Seen): Verdict {
 }
 
 /** `/health`: every group is served, on this node or another, or is moving. Problems without an outage are listed, and do not change the answer. */
-export function condition({ status }: Seen): Verdict {
+export function condition({ status }: Seen): CheckResult {
   const alerts = status.alerts.map(({ level, name, text }) => ({ level, name, text }));
   const outage = alerts.find((one) => one.level === "outage" || isProblem(one, "group-left-alone"));
   if (outage !== undefined) return no(outage.text, { alerts });
   const move = alerts.find((one) => isProblem(one, "group-moving"));
   if (move !== undefined) return yes(move.text, { alerts });
+  const { summary } = status;
+  if (summary?.state === "not-monitored" || summary?.state === "unknown")
+    return yes(summary.text, { alerts });
   return yes(
     alerts.length === 0 ? "every group is served" : "every group is served, but a problem needs an operator",
     {
@@ -59,7 +62,7 @@ export function groupIn(path: string): string | undefined {
 }
 
 /** `/group/NAME`: this node serves the group, so requests should go here. */
-export function serving({ status }: Seen, name: string): Verdict {
+export function serving({ status }: Seen, name: string): CheckResult {
   const serves = servesHere(status, name);
   if (serves === undefined)
     return { status: 404, reason: `there is no group ${name}`, details: { groups: groupNames(status) } };

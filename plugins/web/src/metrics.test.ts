@@ -79,7 +79,19 @@ it("a group that a peer has started is served, until that peer is dead", () => {
   const nodes = status.nodes.map((node) =>
     node.name === "cluster1" ? { ...node, state: "dead" as const } : node,
   );
-  expect(linesOf({ ...status, nodes })).toContain(`${served} 0`);
+  expect(linesOf({ ...status, nodes })).not.toContain(`${served} 1`);
+  const summary = { state: "outage" as const, text: "", down: ["10.10.180.220/24/eth0:0"], unmonitored: [] };
+  expect(linesOf({ ...status, nodes }, { summary })).toContain(`${served} 0`);
+});
+
+it("a group that runs is not served in an outage, and has no sample while it is not monitored", () => {
+  const group = "10.10.180.220/24/eth0:0";
+  const samples = (down: string[], unmonitored: string[]) =>
+    linesOf(sampleStatus(), { summary: { state: "outage", text: "", down, unmonitored } }).filter((line) =>
+      line.startsWith("systole_group_served{"),
+    );
+  expect(samples([group], [])).toEqual([`systole_group_served{group="${group}"} 0`]);
+  expect(samples([], [group])).toEqual([]);
 });
 
 describe("the labels of ha_cluster_exporter", () => {

@@ -77,6 +77,13 @@ function groupMetrics(status: StatusDocument): readonly Family[] {
   );
   const enabled = groupNames(status).filter((group) => !disabled.has(group));
   const { down, unmonitored } = status.summary ?? summaryOf(status);
+  const living = new Set<unknown>(status.nodes.flatMap(({ name, state }) => (state === "dead" ? [] : name)));
+  const running = new Set(
+    status.groups.filter((group) => living.has(serverOf(group))).map(({ key, copyOf = key }) => copyOf),
+  );
+  // A node that cannot see a group must not hide the outage that its peers report.
+  const isKnown = (group: string): boolean =>
+    down.includes(group) || (running.has(group) && !unmonitored.includes(group));
   return [
     gauge(
       "systole_group_serving",
@@ -88,9 +95,9 @@ function groupMetrics(status: StatusDocument): readonly Family[] {
     ),
     gauge(
       "systole_group_served",
-      "0 if the group is in an outage, as `systole status` reports it. Absent while the group is not monitored.",
+      "0 if the group is in an outage, as `systole status` reports it. Absent while that is not known, as in maintenance.",
       enabled.flatMap((group) =>
-        unmonitored.includes(group) ? [] : { labels: { group }, value: flag(!down.includes(group)) },
+        isKnown(group) ? { labels: { group }, value: flag(!down.includes(group)) } : [],
       ),
     ),
     gauge(

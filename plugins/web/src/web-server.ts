@@ -6,7 +6,7 @@ import { errorText } from "@systole/core/errors";
 import { every, type Machine, type Socket } from "@systole/daemon/internal/host";
 import type { ClusterWatch, Seen } from "./cluster-watch.js";
 import { exposition, EXPOSITION_TYPE, flag, type Family } from "./exposition.js";
-import { condition, groupIn, liveness, readiness, serving, type Verdict } from "./health-checks.js";
+import { condition, groupIn, liveness, readiness, serving, type CheckResult } from "./health-checks.js";
 import { HttpListener } from "./listener.js";
 import { groupNames, nodeMetrics } from "./metrics.js";
 import { pacemakerMetrics } from "./pacemaker-metrics.js";
@@ -160,16 +160,16 @@ export class WebServer {
     if (path === "/metrics")
       return { status: 200, type: EXPOSITION_TYPE, body: exposition(await this.#metrics()) };
     if (path === "/api/events") return text(200, "");
-    const verdictOf = checkAt(path);
-    if (path !== "/api/status" && verdictOf === undefined)
+    const check = checkAt(path);
+    if (path !== "/api/status" && check === undefined)
       return text(404, `there is no ${path}; the page / lists all addresses`);
     try {
       const seen = await this.init.watch.seen(path === "/api/status" || path === "/health");
-      return verdictOf === undefined
+      return check === undefined
         ? { status: 200, type: JSON_TYPE, body: lineOf(seen.status) }
-        : verdictPage(verdictOf(seen));
+        : checkPage(check(seen));
     } catch (error) {
-      return verdictPage({ status: 503, reason: errorText(error) });
+      return checkPage({ status: 503, reason: errorText(error) });
     }
   }
 
@@ -239,14 +239,14 @@ function afterSeqOf({ headers, url = "" }: IncomingMessage, watch: ClusterWatch)
   return recent === 0 ? undefined : watch.lastSeq - recent;
 }
 
-const CHECKS: Readonly<Record<string, (seen: Seen) => Verdict>> = {
+const CHECKS: Readonly<Record<string, (seen: Seen) => CheckResult>> = {
   "/live": liveness,
   "/ready": readiness,
   "/health": condition,
 };
 
 /** Throws URIError if the name of the group is not encoded correctly. */
-function checkAt(path: string): ((seen: Seen) => Verdict) | undefined {
+function checkAt(path: string): ((seen: Seen) => CheckResult) | undefined {
   const group = groupIn(path);
   return group === undefined ? CHECKS[path] : (seen) => serving(seen, group);
 }
@@ -266,7 +266,7 @@ function text(status: number, sentence: string): Page {
   return { status, type: TEXT_TYPE, body: sentence.endsWith("\n") ? sentence : `${sentence}\n` };
 }
 
-function verdictPage({ status, reason, details }: Verdict): Page {
+function checkPage({ status, reason, details }: CheckResult): Page {
   return { status, type: JSON_TYPE, body: lineOf({ ok: status === 200, reason, ...details }) };
 }
 

@@ -17,7 +17,6 @@ describeInLab("the web UI with PostgreSQL", { timeout: 180_000 }, () => {
     page.getByRole("link", { name, exact: true }).first().click();
   const textOf = (locator: Locator): ReturnType<typeof expect.poll<string>> =>
     expect.poll(async () => (await locator.allInnerTexts()).join("\n"), PATIENTLY);
-  const shot = (name: string) => page.screenshot({ path: `/tmp/wa-shots/${name}.png`, fullPage: true }); // SHOT
 
   async function act(button: Locator, title: string): Promise<void> {
     await button.click();
@@ -33,11 +32,9 @@ describeInLab("the web UI with PostgreSQL", { timeout: 180_000 }, () => {
     const web = await startWeb(native.lab.node("charlie"));
     native.lab.onClose(web.close);
     ({ page } = browser);
-    await page.setViewportSize({ width: 1300, height: 700 }); // SHOT
     page.on("pageerror", ({ message }) => errors.push(message));
     await page.goto(web.url);
   }, 300_000);
-  afterEach(async ({ task }) => void (await shot(task.name.slice(0, 12).replaceAll(" ", "-")))); // SHOT
   afterEach(() => expect(errors).toEqual([]));
   afterAll(() => native.lab.close());
 
