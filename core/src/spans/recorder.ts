@@ -326,6 +326,8 @@ export class SpanRecorder {
     const failed = [...group.copies.values()].find(({ owner, state, cause, about = [] }) => {
       if (state === "failed") return true;
       if (cause === "failed" && about.includes(owner ?? "")) return !nodes.includes(owner ?? "");
+      // A node that has lost its ping nodes stops the group itself. It is the second one that the cause names.
+      if (cause === "pings" && group.servers.includes(about[1] ?? "")) return nodes.length === 0;
       // While a group stays on its node, its cause is that of its last move. One that has not started may only wait for a peer's confirmation.
       const isFault = FAULTS.some((one) => one === cause) && (cause !== "unheard" || state === "started");
       return isLeft && isFault && !before.includes(owner ?? "");
