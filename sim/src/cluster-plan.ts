@@ -77,16 +77,16 @@ export interface ClusterPlan {
   readonly groups: readonly GroupSpec[];
   /** Placement rules. Absent: each group has a home node. */
   readonly placement?: PlacementRules;
-  /** The interval between status messages. */
+  /** The interval between heartbeats. */
   readonly keepaliveMs: number;
-  /** A node that was not heard for so long is dead. Several times `keepaliveMs`. */
+  /** A node that was unreachable for so long is dead. Several times `keepaliveMs`. */
   readonly deadMs: number;
   /**
    * The address guard removes a node's addresses when its daemon has sent no status message for so long, and immediately when the daemon ends in a
    * state in which no other could go on (docs/addresses.md). Less than `deadMs`, so that the addresses are gone before another node takes over. Absent: nodes have no guard.
    */
   readonly guardAfterMs?: number;
-  /** True: frames between two nodes arrive in order, except those that `Weather.lateShare` delays. Default false. */
+  /** True: frames between two nodes arrive in order, except those that `Impairment.lateShare` delays. Default false. */
   readonly inOrder?: boolean;
   /** True: a frame that is larger than a packet of its medium is lost, as on a path that drops IP fragments. Default false. */
   readonly dropsFragments?: boolean;
@@ -139,7 +139,7 @@ export interface Design {
   readonly quorums?: ReadonlyMap<string, SimulatedQuorum>;
   /** Stateless groups whose addresses have `canProbe` may be taken over early. Default true. */
   readonly earlyTakeover?: boolean;
-  /** Who votes on the cluster record. Default: nobody. */
+  /** Who votes on the cluster state. Default: nobody. */
   readonly voting?: VotingRule;
   /** Saving takes `SimNode.flushMs`, and a daemon that ends meanwhile loses the write. Default false. */
   readonly slowDisks?: boolean;

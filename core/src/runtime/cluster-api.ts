@@ -1,5 +1,5 @@
 // What a program can do with the node that it has created.
-import type { ClusterView, Forecaster, Standpoint } from "../engine/index.js";
+import type { ClusterView, Forecaster, LocalView } from "../engine/index.js";
 import type {
   AddressGuardView,
   ClusterAccess,
@@ -54,15 +54,15 @@ export interface Cluster {
   /** Tells what losses would cost as things are now. `fenceFailures`: by node, why its fence would fail. `told`: by peers. Undefined: the policy cannot tell. */
   forecaster(
     fenceFailures?: ReadonlyMap<string, string>,
-    told?: readonly Standpoint[],
+    told?: readonly LocalView[],
   ): Forecaster | undefined;
   /**
    * Applies a configuration with other groups, resources or rules of placement. Unchanged resources keep running. Throws a `SystoleError` with
-   * `details.obstacles` when the change requires a restart of the node; then nothing has changed. `agreed`: the text in the cluster record that is
+   * `details.obstacles` when the change requires a restart of the node; then nothing has changed. `agreed`: the text in the cluster state that is
    * applied.
    */
   reconfigure(model: ClusterModel, plugins: readonly Plugin[], agreed?: string): Promise<void>;
-  /** Calls `listener` whenever the cluster record may have changed. Returns a function that ends that. */
+  /** Calls `listener` whenever the cluster state may have changed. Returns a function that ends that. */
   onRecord(listener: () => void): () => void;
   /** Access to the cluster as for a companion. */
   readonly access: ClusterAccess;

@@ -1,4 +1,4 @@
-// Keeps the nftables tables of planned moves in the kernel, also through a reload of the firewall. Changes that arrive together are one transaction.
+// Keeps the nftables tables of switchovers in the kernel, also through a reload of the firewall. Changes that arrive together are one transaction.
 // Each table has two copies with the same rules:
 //
 // | copy    | survives                   | goes with       | is then made again           |
@@ -144,7 +144,7 @@ export class HandoverTables {
     this.#session = "failed";
     await session.close();
     reportTo(this.#log)("address.rules-unprotected", {
-      why: "nft cannot own tables, so a reload of the firewall during this move may cut connections; it needs Linux 5.12 and nftables 0.9.9",
+      why: "nft cannot own tables, so a reload of the firewall during this move may drop connections; it needs Linux 5.12 and nftables 0.9.9",
     });
   }
 
@@ -173,7 +173,7 @@ export class HandoverTables {
     );
     reportTo(this.#log)("address.rules-restored", {
       addresses,
-      why: "another program has deleted them during a planned move, as a reload of the firewall does",
+      why: "another program has deleted them during a switchover, as a reload of the firewall does",
     });
     return true;
   }

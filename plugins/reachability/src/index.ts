@@ -1,4 +1,4 @@
-// Lets peers ask the address of each group as a client would, and takes a planned move back after which they get no answer.
+// Lets peers ask the address of each group as a client would, and takes a switchover back after which they get no answer.
 import { definePlugin } from "@systole/sdk";
 import { PeerService, Settings, Task } from "@systole/sdk/daemon";
 import { settings } from "./settings.js";
@@ -40,6 +40,7 @@ export default definePlugin({
     });
     host.provide(Reachability, "reachability", {
       useValue: {
+        blockedPorts: async (context) => (await import("./blocked-ports.js")).blockedPorts(context),
         warningsFor: async (...about) => (await askOwners()).warningsFor(...about),
         whyNotListening: async (...about) => (await askOwners()).whyNotListening(...about),
         obstacles: async (context) => (await import("./silences.js")).silencesOf(context).obstacles(),

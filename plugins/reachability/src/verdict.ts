@@ -31,7 +31,7 @@ export type Target = v.InferOutput<typeof Target>;
 export const Probed = v.object({ results: v.array(v.picklist(PROBE_RESULTS)), isDirect: v.boolean() });
 export type Probed = v.InferOutput<typeof Probed>;
 
-export const Verdict = v.object({
+export const ReachResult = v.object({
   /** `starting`: its services have no socket yet, unlike on the node before. */
   state: v.picklist(["reached", "unreachable", "starting", "unknown"]),
   /** Such as `80/tcp`: where the services listen on the addresses of the group. */
@@ -39,7 +39,7 @@ export const Verdict = v.object({
   reason: v.optional(v.string()),
   advice: v.optional(v.string()),
 });
-export type Verdict = v.InferOutput<typeof Verdict>;
+export type ReachResult = v.InferOutput<typeof ReachResult>;
 
 export interface Observation {
   readonly node: string;
@@ -77,8 +77,8 @@ export function targetsOf({ addresses, listeners }: Pick<Observation, "addresses
   });
 }
 
-const SAME_FILES = "give the service the same configuration on all nodes (docs/sync.md)";
-const SWITCH_OFF = "if only the nodes are kept out, switch `reachability` off (docs/reachability.md)";
+const SAME_FILES = "Run `systole diff`, and give the service the same configuration on all nodes.";
+const SWITCH_OFF = "If only the other nodes are kept out, set `reachability: off`.";
 
 /** Says where the services listen, if that is on none of the addresses. */
 function listensElsewhere({
@@ -93,10 +93,10 @@ function listensElsewhere({
   return `its service listens only on ${[...new Set(places)].slice(0, MAX_PROBED).join(", ")}`;
 }
 
-export function verdictOf(seen: Observation): Verdict {
+export function verdictOf(seen: Observation): ReachResult {
   const { node, addresses, listeners, former } = seen;
   const ports = portsOn(addresses, listeners);
-  const unreachable = (reason: string, advice: string): Verdict => ({
+  const unreachable = (reason: string, advice: string): ReachResult => ({
     state: "unreachable",
     ports,
     reason,
@@ -106,7 +106,7 @@ export function verdictOf(seen: Observation): Verdict {
   if (elsewhere !== undefined)
     return unreachable(
       elsewhere,
-      `let it listen on all addresses, or restart it if its files name the address already, and ${SAME_FILES}`,
+      "Let it listen on all addresses. If its files do that already, restart it with `systole restart`.",
     );
   const before = listeners === undefined ? [] : (former?.ports ?? []);
   if (before.length > 0 && !before.some((port) => ports.includes(port))) {
@@ -121,18 +121,17 @@ export function verdictOf(seen: Observation): Verdict {
   if (failed === undefined) return { state: states.includes("reached") ? "reached" : "unknown", ports };
   const { peer, target, isAbsent } = failed;
   const inCloud = seen.isInCloud
-    ? `check at the provider that ${target.address} is assigned to ${node}, and that the security groups or firewalls there and on ${node} let it pass (docs/guides/clouds.md); ${SWITCH_OFF}`
+    ? `Check that the provider has assigned ${target.address} to ${node}, and that its firewalls let it pass. ${SWITCH_OFF}`
     : undefined;
   return isAbsent
     ? unreachable(
         `${peer} finds no host with the address ${target.address}`,
         inCloud ??
-          `the network probably lets ${node} use only its own address, as clouds and port security do (docs/guides/clouds.md)`,
+          `Let the network pass the VIP to ${node}. Clouds and port security block it by default (docs/guides/clouds.md).`,
       )
     : unreachable(
         `${peer} gets no connection to ${target.address} on port ${target.ports.join(", ")}`,
-        inCloud ??
-          `open the firewall of ${node}, or let the network pass that address (docs/guides/clouds.md); ${SWITCH_OFF}`,
+        inCloud ?? `Open that port in the firewall of ${node}. ${SWITCH_OFF}`,
       );
 }
 

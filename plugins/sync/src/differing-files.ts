@@ -1,4 +1,4 @@
-// Finds the files of services that differ between the nodes, for commands. It compares digests, so it needs neither `sync` nor sealed frames.
+// Finds the files of services that differ between the nodes, for commands. It compares digests, so it needs neither `sync` nor encrypted packets.
 import { resolve } from "node:path";
 import { didYouMean } from "@systole/sdk";
 import type { GenericSchema } from "valibot";
@@ -85,7 +85,7 @@ export class SyncClient {
       );
     if (found.nodes.length === 0)
       throw fileRefusal(
-        `${name} has no known files; name them below \`sync\` in systole.yaml (docs/sync.md)`,
+        `${name} has no known files; list them under \`sync\` in systole.yaml (docs/sync.md)`,
       );
     return found;
   }

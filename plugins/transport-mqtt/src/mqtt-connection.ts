@@ -137,7 +137,7 @@ export class Connection {
     this.client.end(!this.client.connected, {}, () => undefined);
     const closed = this.closed.then(() => true);
     if ((await waitFor(closed, { limitMs: STOP_WAIT_MS })) === undefined) this.client.stream.destroy();
-    this.publisher.rejectAll("the medium was stopped");
+    this.publisher.rejectAll("the link was stopped");
   }
 
   /** Ends the connection at once. */
@@ -230,7 +230,7 @@ type Incoming =
   | { readonly kind: "will"; readonly node: string }
   | { readonly kind: "refused"; readonly node: string; readonly reason: Refusal };
 
-/** The reasons under which refused frames are counted. */
+/** The reasons under which refused packets are counted. */
 type Refusal = "retained" | "oversized" | "foreign-topic";
 
 export function classifyMessage({ topic, payload, retained }: BrokerMessage, topics: Topics): Incoming {
@@ -281,7 +281,7 @@ class Publisher {
     if (this.client.stream.writableLength > MAX_WAITING_BYTES)
       return refused("the broker does not read what is sent to it");
     if (this.pending.size >= MAX_UNACKNOWLEDGED)
-      return refused(`the broker has not acknowledged ${MAX_UNACKNOWLEDGED} frames`);
+      return refused(`the broker has not acknowledged ${MAX_UNACKNOWLEDGED} packets`);
     const qos = this.highestQos === 0 ? 0 : wantedQos;
     // Copied, because the caller may use its buffer again after this call.
     const payload = Buffer.from(frame);

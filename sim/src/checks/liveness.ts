@@ -10,7 +10,7 @@ import {
 import { EMPTY_RECORD, type PlacementRules } from "@systole/core/ports";
 import { type ClaimedGroup, claimedGroups, isInMaintenance, promotedOn, runsOn } from "./claimed-groups.js";
 import type { SimulatedCluster } from "../cluster.js";
-import type { Surroundings } from "../lives/scene.js";
+import type { Protection } from "../lives/scene.js";
 import type { SimNode } from "../node.js";
 import type { Observer } from "../observer.js";
 import { type Complaints, ConditionTimes } from "./complaints.js";
@@ -38,7 +38,7 @@ export class LateServiceCheck implements Observer {
 
   constructor(
     private readonly cluster: SimulatedCluster,
-    private readonly around: Surroundings,
+    private readonly around: Protection,
     private readonly complaints: Complaints,
   ) {
     // A resource whose failures are ignored is not restarted.
@@ -70,7 +70,7 @@ export class LateServiceCheck implements Observer {
 
   private isUndisturbed(): boolean {
     const { nodes, network, failures, switches, squatted, plan } = this.cluster;
-    const { loss, corruption, lateShare } = network.weather;
+    const { loss, corruption, lateShare } = network.impairment;
     const living = [...nodes.values()].filter(({ alive }) => alive);
     const isFair = network.cuts.size === 0 && loss + corruption <= FAIR_LOSS && lateShare === 0;
     const isHealthy = failures.size === 0 && switches.size === 0 && squatted.size === 0;
@@ -152,7 +152,7 @@ function canServe({ frozen, isSlow, engine, plan }: SimNode): boolean {
 /** Returns groups that two nodes serve, and groups that no node serves although one could. Groups and nodes in maintenance are left out. */
 export function serviceProblems(
   cluster: SimulatedCluster,
-  around: Surroundings,
+  around: Protection,
   isExcused: (key: string) => boolean = () => false,
 ): readonly string[] {
   const { placement } = cluster.plan;
@@ -255,7 +255,7 @@ function partlyRunning(cluster: SimulatedCluster, { key, resources, node }: Clai
   });
 }
 
-/** The state of the cluster as input for placement. The cluster record is that of the first living node. */
+/** The state of the cluster as input for placement. The cluster state is that of the first living node. */
 function stateOf(cluster: SimulatedCluster, claimed: readonly ClaimedGroup[]): PlacementState {
   const isAlive = (name: string): boolean => cluster.nodes.get(name)?.alive === true;
   const asked = cluster.names.find(isAlive) ?? "";
@@ -328,7 +328,7 @@ function disagreements(cluster: SimulatedCluster, claimed: readonly ClaimedGroup
   if (others.some((owner) => owner !== first))
     return [`the nodes disagree about the owners: ${owners.join(" / ")}`];
   const records = new Set(cluster.names.map((name) => JSON.stringify(cluster.view(name).record)));
-  if (records.size > 1) return [`the nodes have different cluster records: ${[...records].join(" / ")}`];
+  if (records.size > 1) return [`the nodes have different cluster states: ${[...records].join(" / ")}`];
   const held = claimed.map((one) => `${one.key} on ${holdersOf(cluster, one).join(" and ") || NO_NODE}`);
   return held.join(", ") === first
     ? []

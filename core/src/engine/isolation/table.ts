@@ -1,4 +1,4 @@
-// The rules for a node that does not hear all peers, as a table: the first row that matches decides. docs/engine-rules.md prints the table, and a test
+// The rules for a node that does not reach all peers, as a table: the first row that matches decides. docs/engine-rules.md prints the table, and a test
 // compares both.
 import type { IsolationPolicy } from "../../ports/index.js";
 
@@ -6,7 +6,7 @@ import type { IsolationPolicy } from "../../ports/index.js";
 export type Sight = "all" | "some" | "none" | "left";
 
 /** The answer of the quorum. `none`: no quorum is configured. `asked`: it has not answered yet. */
-export type Verdict = "none" | "asked" | "granted" | "denied" | "unreachable";
+export type QuorumVote = "none" | "asked" | "granted" | "denied" | "unreachable";
 
 /** `peers`: those that count. `haveGivenWay`: others have left, and do not. */
 export function sightOf(peers: number, heard: number, haveGivenWay: boolean): Sight {
@@ -15,7 +15,7 @@ export function sightOf(peers: number, heard: number, haveGivenWay: boolean): Si
 }
 
 /** Without a quorum, a ping node only shows whether this node is isolated. `pinged`: undefined if there is none. */
-export function verdictOfPings(pinged: boolean | undefined, sight: Sight): Verdict {
+export function verdictOfPings(pinged: boolean | undefined, sight: Sight): QuorumVote {
   if (pinged === undefined || sight === "some") return "none";
   return pinged ? "granted" : "unreachable";
 }
@@ -27,7 +27,7 @@ export interface Situation {
    */
   readonly self: "present" | "returned" | "gave-way" | "lapsed";
   readonly sight: Sight;
-  readonly quorum: Verdict;
+  readonly quorum: QuorumVote;
   /** `lost`: none of the interfaces to the cluster has a link. */
   readonly carrier: "up" | "lost";
   readonly isolation: IsolationPolicy;
@@ -57,140 +57,140 @@ export const ROWS: readonly Row[] = [
     when: { self: ["gave-way"] },
     serve: "no",
     take: "no",
-    why: "when this node left, its peers could not reach the quorum and went on without it: it serves nothing until it hears one of them; if their machines are off, run `systole fence confirm NODE` for each",
+    why: "when this node left, its peers could not reach the quorum and went on without it, so it waits for one of them, or for `systole fence confirm NODE` about each",
   },
   {
     id: "lapsed",
     when: { self: ["lapsed"] },
     serve: "no",
     take: "no",
-    why: "the peers may be about to count this node as fenced: they have not confirmed that they hear it, and it has no quorum or no empty mailbox to rely on",
+    why: "the peers may be about to count this node as fenced, because they have not confirmed its heartbeats, and it has no quorum or no empty mailbox to rely on",
   },
   {
     id: "returned",
     when: { ...ALONE, self: ["returned"] },
     serve: "no",
     take: "no",
-    why: "this node stood still for longer than deadtime, and serves nothing until it has heard its peers or waited for them",
+    why: "this node stood still for longer than deadtime, and serves nothing until it has reached its peers or waited for them",
   },
   {
     id: "in-company",
     when: { sight: ["all"] },
     serve: "yes",
     take: "yes",
-    why: "this node hears all its peers",
+    why: "this node reaches all its peers",
   },
   {
     id: "left-behind",
     when: { sight: ["left"] },
     serve: "yes",
     take: "yes",
-    why: "all peers have left the cluster, and serve nothing until they hear this node",
+    why: "all peers have left the cluster, and serve nothing until they reach this node",
   },
   {
     id: "frozen",
     when: { quorum: ["denied", "unreachable"], isolation: ["freeze"] },
     serve: "yes",
     take: "no",
-    why: "no quorum: this node keeps its groups and takes no others",
+    why: "without a quorum, this node keeps its groups and takes no others",
   },
   {
     id: "outvoted",
     when: { sight: ["some"], quorum: ["denied"] },
     serve: "no",
     take: "no",
-    why: "this node cannot hear some peers, and those that it hears have no quorum",
+    why: "this node cannot reach some peers, and those that it reaches have no quorum",
   },
   {
     id: "in-part-asked",
     when: { sight: ["some"], quorum: ["asked"] },
     serve: "unchanged",
     take: "no",
-    why: "this node cannot hear some peers, and the quorum has not answered yet",
+    why: "this node cannot reach some peers, and the quorum has not answered yet",
   },
   {
     id: "in-part-released",
     when: { sight: ["some"], quorum: ["unreachable"], isolation: ["release"] },
     serve: "no",
     take: "no",
-    why: "this node cannot hear some peers and cannot reach the quorum: another node may serve, so this node does not",
+    why: "this node cannot reach some peers or the quorum, so another node may be serving",
   },
   {
     id: "in-part-fencing",
     when: { sight: ["some"], quorum: ["unreachable"], isolation: ["fence"] },
     serve: "yes",
     take: "after a fence",
-    why: "this node cannot hear some peers, and fences them before it takes over their groups",
+    why: "this node cannot reach some peers, and fences them before it takes over their groups",
   },
   {
     id: "in-part",
     when: { sight: ["some"] },
     serve: "yes",
     take: "yes",
-    why: "this node hears some of its peers",
+    why: "this node reaches some of its peers",
   },
   {
     id: "denied",
     when: { ...ALONE, quorum: ["denied"] },
     serve: "no",
     take: "no",
-    why: "this node hears no peer and has no quorum",
+    why: "this node reaches no peer and has no quorum",
   },
   {
     id: "granted-fence",
     when: { ...ALONE, quorum: ["granted"], isolation: ["fence"] },
     serve: "yes",
     take: "after a fence",
-    why: "this node hears no peer but has the quorum, and fences its peers before it takes over their groups",
+    why: "this node reaches no peer but has the quorum, and fences its peers before it takes over their groups",
   },
   {
     id: "granted",
     when: { ...ALONE, quorum: ["granted"] },
     serve: "yes",
     take: "yes",
-    why: "this node hears no peer but has the quorum",
+    why: "this node reaches no peer but has the quorum",
   },
   {
     id: "cut-off",
     when: { ...ALONE, carrier: ["lost"], isolation: ["release"] },
     serve: "no",
     take: "no",
-    why: "this node is cut off: none of its cluster interfaces has a link",
+    why: "this node has no link on any cluster interface",
   },
   {
     id: "cut-off-held",
     when: { ...ALONE, carrier: ["lost"] },
     serve: "yes",
     take: "no",
-    why: "this node is cut off: none of its cluster interfaces has a link; it keeps its groups and takes no others",
+    why: "this node has no link on any cluster interface, so it keeps its groups and takes no others",
   },
   {
     id: "asked",
     when: { ...ALONE, quorum: ["asked"] },
     serve: "unchanged",
     take: "no",
-    why: "this node hears no peer, and the quorum has not answered yet",
+    why: "this node reaches no peer, and the quorum has not answered yet",
   },
   {
     id: "released",
     when: { ...ALONE, isolation: ["release"] },
     serve: "no",
     take: "no",
-    why: "this node hears no peer and cannot reach the quorum: another node may serve, so this node does not",
+    why: "this node reaches no peer and no quorum, so another node may be serving",
   },
   {
     id: "fencing",
     when: { ...ALONE, isolation: ["fence"] },
     serve: "yes",
     take: "after a fence",
-    why: "this node hears no peer, and fences its peers before it takes over their groups",
+    why: "this node reaches no peer, and fences its peers before it takes over their groups",
   },
   {
     id: "held",
     when: ALONE,
     serve: "yes",
     take: "yes",
-    why: "this node hears no peer, and `isolation` is `hold`: it serves, and so may a peer that is not fenced",
+    why: "this node reaches no peer, and `isolation` is `hold`, so it serves, and so may a peer that is not fenced",
   },
 ];
 

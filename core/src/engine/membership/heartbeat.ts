@@ -119,7 +119,7 @@ class HeartbeatMembership implements MembershipMachine {
 
   continuation(nowMs: number, peersKeepaliveMs = 0): unknown {
     const { own, peers } = this.roster;
-    // A peer that was not heard just now may not hear this node either, and may have counted its silence for a while.
+    // A peer that was unreachable just now may not hear this node either, and may have counted its silence for a while.
     const sinceMs = nowMs - HEARD_KEEPALIVES * Math.max(this.init.timings.keepaliveMs, peersKeepaliveMs);
     const isHeard = peers.every((peer) => !peer.isLive() || (peer.heardAtMs ?? nowMs) >= sinceMs);
     if (own.state !== "active" || this.left || !isHeard) return undefined;
@@ -236,7 +236,7 @@ class HeartbeatMembership implements MembershipMachine {
   }
 
   /** Returns false when the message was sent before the node restarted or died. */
-  private acceptLife(node: NodeRecord, verdict: LifeVerdict, generation: number, now: Instant): boolean {
+  private acceptLife(node: NodeRecord, verdict: LifeCheck, generation: number, now: Instant): boolean {
     switch (verdict.kind) {
       case "same":
         return true;
@@ -246,7 +246,7 @@ class HeartbeatMembership implements MembershipMachine {
       case "replayed":
         this.troubles.note(
           `replayed ${node.name}`,
-          `${node.name} sends generation ${generation} after ${node.generation}: a second machine has its name and key, its clock or its saved state was set back, or old frames are replayed; switch that machine off, or correct the clock and restart the node`,
+          `${node.name} sends generation ${generation} after ${node.generation}: a second machine has its name and key, its clock or its saved state was set back, or old packets are replayed; switch that machine off, or correct the clock and restart the node`,
         );
         this.outbox.event("message.replayed", {
           node: node.name,
@@ -396,7 +396,7 @@ class Joining {
 /**
  * Relation of a message to the restarts of its sender. A node's generation grows at each start, so messages from before a restart can be recognised.
  */
-type LifeVerdict =
+type LifeCheck =
   /** Sent since the node's last known start. */
   | { readonly kind: "same" }
   /** The node has restarted. `unnoticed`: it was never found dead. */
@@ -409,7 +409,7 @@ type LifeVerdict =
   | { readonly kind: "replayed" };
 
 /** Compares the generation of a message with the known one. Only a `status` can announce a restart or a return. */
-function judgeLife(node: NodeRecord, generation: number, sequence: number, isStatus: boolean): LifeVerdict {
+function judgeLife(node: NodeRecord, generation: number, sequence: number, isStatus: boolean): LifeCheck {
   if (generation < node.generation) return { kind: "replayed" };
   if (generation > node.generation) {
     if (!isStatus) return { kind: "stale" };
@@ -421,7 +421,7 @@ function judgeLife(node: NodeRecord, generation: number, sequence: number, isSta
 }
 
 /** What a peer's `status` says: its state, its program, the deadtime that it asks for, and whether it was late. */
-interface StatusVerdict {
+interface StatusCheck {
   /** Undefined: the state is unknown to this version. */
   readonly state: "up" | "active" | undefined;
   readonly dialect: NodeView["dialect"];
@@ -437,7 +437,7 @@ function judgeStatus(
   message: Message,
   nowMs: number,
   timings: MembershipTimings,
-): StatusVerdict {
+): StatusCheck {
   const events: EngineEvent[] = [];
   const silentMs = node.heardAtMs === undefined ? 0 : nowMs - node.heardAtMs;
   if (node.isLive() && silentMs > timings.warnMs) {

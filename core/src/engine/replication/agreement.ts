@@ -1,4 +1,4 @@
-// When a ballot or a sync set counts. With consensus that is when the cluster record has it. Without, every node must have it on its disk, which is a
+// When a ballot or a sync set counts. With consensus that is when the cluster state has it. Without, every node must have it on its disk, which is a
 // quorum that meets any other, so nodes need not agree on which of the two applies. Of two nodes with fencing, one that is fenced is excused.
 import { type Facts, heardPeers, type Note, type Peer, type ReplicaStep, save, wait } from "./facts.js";
 import {
@@ -50,30 +50,30 @@ export function latestKnown(facts: Facts): Ledger {
 
 export const CANNOT_SAVE = "cannot write to its state directory";
 
-type Surroundings = Pick<Facts, "peers" | "hasConsensus" | "hasFencing">;
+type AgreementFacts = Pick<Facts, "peers" | "hasConsensus" | "hasFencing">;
 
 /** Whether the nodes can agree while one is missing. Otherwise a standby never takes over by itself. */
-export function canAgreeWithoutOne({ hasConsensus, hasFencing, peers }: Surroundings): boolean {
+export function canAgreeWithoutOne({ hasConsensus, hasFencing, peers }: AgreementFacts): boolean {
   return hasConsensus || (hasFencing && peers.length === 1);
 }
 
 /**
  * A fenced node has lost its memory of this one, so it cannot excuse this one in turn before it has heard all that was decided without it.
  */
-function isExcused({ report, isFenced }: Peer, { hasFencing, peers }: Surroundings): boolean {
+function isExcused({ report, isFenced }: Peer, { hasFencing, peers }: AgreementFacts): boolean {
   return report === undefined && isFenced && hasFencing && peers.length === 1;
 }
 
 /** Why this node cannot begin an election now. Undefined: it can. */
-export function whyNoElection(facts: Surroundings): string | undefined {
+export function whyNoElection(facts: AgreementFacts): string | undefined {
   const missing = facts.peers.filter((peer) => peer.report === undefined && !isExcused(peer, facts));
   if (facts.hasConsensus) return undefined;
   const unable = heardPeers(facts).find(({ report }) => report.cannotSave);
   if (missing.length === 0) return unable && `${unable.name} ${CANNOT_SAVE}`;
   const names = missing.map(({ name }) => name).join(", ");
   return canAgreeWithoutOne(facts)
-    ? `${names} is not heard, and may have gone on alone`
-    : `${names} is not heard, and may have gone on alone: without a third vote or fencing nothing rules that out`;
+    ? `${names} is unreachable, and may have gone on alone`
+    : `${names} is unreachable, and may have gone on alone, which only a third vote or fencing rules out`;
 }
 
 /** Begins an election above every known one. */

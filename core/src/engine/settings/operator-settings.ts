@@ -1,4 +1,4 @@
-// The change of the cluster record that an operator's request stands for, and whether it can be made.
+// The change of the cluster state that an operator's request stands for, and whether it can be made.
 import {
   advised,
   type ClusterRecord,
@@ -78,7 +78,7 @@ function moved(
     const [only] = spare;
     if (only !== undefined && spare.length === 1) return moveTo(only.home);
     const advice = meant[0]?.promotable
-      ? `${advised`systole move ${group} NODE`} promotes the copy on one`
+      ? `${advised`systole move ${group} NODE`} promotes the replica on one`
       : `${advised`systole ban ${group} NODE`} keeps it from one`;
     return { refused: `${group} runs on many nodes; ${advice}` };
   }
@@ -254,7 +254,7 @@ function refusalToVacate(
 ): string | undefined {
   const { rules, state } = changed;
   const situation = situationOf(rules, state);
-  if (!hasHindrances(situation)) return undefined;
+  if (!hasBlockers(situation)) return undefined;
   const { instances } = finished(placing(rules, state));
   const stays = whyItStays(changed, of, instances);
   if (stays !== undefined) return stays;
@@ -269,7 +269,7 @@ function refusalToVacate(
 }
 
 /** Without any, the groups need not be placed in order to judge a change, which takes long with many. */
-function hasHindrances(situation: Situation): boolean {
+function hasBlockers(situation: Situation): boolean {
   const { obstacles = [], nodes, running } = situation.state;
   if (obstacles.length > 0 || nodes.some(({ standing }) => standing === "unreachable")) return true;
   return running.some((one) => isLeftAlone(one, situation));
@@ -279,7 +279,7 @@ function hasHindrances(situation: Situation): boolean {
 function whyItStays(
   { rules, state, record }: Changed,
   of: { readonly group?: string; readonly node?: string },
-  instances = hasHindrances(situationOf(rules, state)) ? finished(placing(rules, state)).instances : [],
+  instances = hasBlockers(situationOf(rules, state)) ? finished(placing(rules, state)).instances : [],
 ): string | undefined {
   for (const { group, node, leftAlone, why } of instances) {
     const isMeant = group === (of.group ?? group) && node === (of.node ?? node);

@@ -1,4 +1,4 @@
-// `systole check`: reads the configuration, shows every problem at once, what each resource resolves to, and what planned moves do to connections.
+// `systole check`: reads the configuration, shows every problem at once, what each resource resolves to, and what switchovers do to connections.
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import { paint, type Output, type Terminal, wideTable, jsonText, type Row } from "../../kit/terminal.js";
@@ -9,7 +9,7 @@ import { hasErrors, Problems, WHOLE_FILE, type Problem } from "../../node/config
 import { formatProblem, summary } from "../../node/config/problem-text.js";
 import { readConfig, type LoadedConfig } from "../../node/config/read-config.js";
 import { resourceRisks } from "../../node/config/resource-risks.js";
-import { agentsOf } from "../../node/plugins/lone-providers.js";
+import { agentsOf } from "../../node/plugins/standalone-providers.js";
 import {
   misencodedSecrets,
   missingSecrets,
@@ -40,7 +40,7 @@ function riskWarnings({ model, resourcePlaces, resourcesPath }: LoadedConfig): r
     problems.warning(
       resourcePlaces.get(about[0] ?? "") ?? WHOLE_FILE,
       name === "resource-unfenced" ? "resource.unfenced" : "resource.unguarded",
-      `${text}: ${matters}; ${advice}`,
+      `${text} ${matters} ${advice}`,
     );
   return problems.found;
 }
@@ -65,7 +65,7 @@ async function movesOf(
 
 function moveTable(moves: readonly PlannedMove[], output: Output): string {
   const rows = moves.map(({ group, note }) => ({ cells: [group, note] }));
-  return rows.length === 0 ? "" : `${wideTable(["GROUP", "A PLANNED MOVE"], rows, output)}\n`;
+  return rows.length === 0 ? "" : `${wideTable(["GROUP", "SWITCHOVER"], rows, output)}\n`;
 }
 
 /** Resolves to the exit code: 0 without errors, even with warnings; 6 with errors. */

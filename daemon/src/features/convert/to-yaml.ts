@@ -192,7 +192,7 @@ function remaining({ haCf, authKeys, groups, systoleYaml }: ThreeFiles, notes: s
   if (signer?.method === "crc") {
     document.setIn(["security", "insecure"], true);
     notes.push(
-      "crc signs frames, and anybody can forge it; change to sha1, then delete `security.insecure`, which allows crc",
+      "crc signs packets, and anybody can forge it; change to sha1, then delete `security.insecure`, which allows crc",
     );
   }
   const text = rewritten(normalized(systoleYaml), document.toJS());
@@ -208,7 +208,7 @@ function conversionNotes({ haCf, self }: ThreeFiles): readonly string[] {
     ...(haCf.nodes.length === 0 ? [`ha.cf names no node; systole.yaml names this one, ${self}`] : []),
     ...(haCf.media.some(({ kind }) => kind === "ucast")
       ? [
-          "unicast goes to the addresses of this node's ha.cf: convert on each node, or give `nodes` their addresses and delete them from `media`, and the file is the same everywhere",
+          "unicast goes to the addresses of this node's ha.cf. Convert on each node, or give `nodes` their addresses and delete them from `media`, and the file is the same everywhere",
         ]
       : []),
   ];

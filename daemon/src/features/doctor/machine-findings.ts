@@ -8,8 +8,8 @@ import { hasErrors } from "../../node/config/problem.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
 import { resourceRisks } from "../../node/config/resource-risks.js";
 import { journalDirectory } from "../../node/journal/read-journal.js";
-import { agentsOf } from "../../node/plugins/lone-providers.js";
-import type { ManagedResource } from "../../node/plugins/lone-setup.js";
+import { agentsOf } from "../../node/plugins/standalone-providers.js";
+import type { ManagedResource } from "../../node/plugins/standalone-setup.js";
 import { agentRefusals, refusals } from "../../node/plugins/plugin-problems.js";
 import { newFinding } from "../../node/problems/problems.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
@@ -140,7 +140,7 @@ export async function spaceFindings(
   const logs = [logging.logFile, logging.debugFile].filter((path) => path !== undefined);
   const places = [
     { holds: "state", path: stateDirectory },
-    { holds: "journal", path: journalDirectory(stateDirectory) },
+    { holds: "event log", path: journalDirectory(stateDirectory) },
     ...logs.map((path) => ({ holds: "log", path: dirname(path) })),
   ];
   const disks = new Map<number, Space & { readonly holds: Set<string>; readonly path: string }>();

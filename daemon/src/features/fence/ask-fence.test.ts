@@ -41,7 +41,7 @@ describe("systole fence list", () => {
 
   it("explains the risk without a device", async () => {
     desk.devices = () => Promise.resolve([]);
-    expect((await fence("list")).out).toContain("a silent node is taken over unfenced");
+    expect((await fence("list")).out).toContain("an unreachable node are taken over without fencing");
   });
 });
 
@@ -49,7 +49,7 @@ describe("systole fence status", () => {
   it("shows each node to be fenced, the reason for the delay, and the nodes that need a confirmation", async () => {
     const fencing = {
       node: "cluster1",
-      why: "cluster1 is dead, and may still run its groups",
+      why: "cluster1 is offline, and may still run its groups",
       phase: "retrying",
       waitsFor: "attempt 3 begins in 8 s; the last attempt failed: rack: no answer",
       failures: 2,
@@ -75,7 +75,7 @@ describe("systole fence test", () => {
     const { exitCode, out } = await fence("test", "cluster1");
     expect(exitCode).toBe(0);
     expect(out).toBe(
-      "  level 1: rack knows it, status on\n  level 2: left no route\ncluster1 can be fenced.\n",
+      "  level 1: rack knows it, status on\n  level 2: left failed (no route)\ncluster1 can be fenced.\n",
     );
     expect(requests()).toEqual([]);
   });
@@ -95,7 +95,7 @@ describe("systole fence test", () => {
   it("refuses an unknown node, and names the known ones", async () => {
     const { exitCode, err } = await fence("test", "nobody");
     expect(exitCode).toBe(1);
-    expect(err).toContain("its peers are: cluster1");
+    expect(err).toContain("its peers are cluster1");
   });
 });
 
@@ -104,7 +104,7 @@ describe("systole fence history", () => {
     expect((await fence("history")).out).toBe(
       `2026-01-02T03:04:05.000Z cluster1 fenced by master in 2.3 s
   off by rack, whose status says so
-  why: cluster1 is dead, and may still run its groups
+  why: cluster1 is offline, and may still run its groups
 `,
     );
   });

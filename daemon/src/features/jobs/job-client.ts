@@ -88,7 +88,7 @@ export class JobClient {
     const gone =
       start.order.kind === "update" ? start.order.nodes.find((node) => !nodes.includes(node)) : undefined;
     if (gone !== undefined)
-      throw refusal(`nothing was changed: ${gone} has left the cluster meanwhile; run the command again`);
+      throw refusal(`nothing was changed: ${gone} has just left the cluster; run the command again`);
     if (failures.length > 0) return `every node must answer; ${failures.join("; ")}`;
     const identity = {
       id: randomUuid(this.machine.system),
@@ -103,7 +103,7 @@ export class JobClient {
       if (locked?.ok === false && locked.code !== "bad-input") return locked.reason;
       if (locked?.ok === true && locked.value.busy !== undefined) return locked.value.busy;
       for (const answer of await this.ask({ action: "reserve", job })) {
-        if (!answer.ok) throw refusal(`nothing was changed: ${answer.node}: ${answer.reason}`);
+        if (!answer.ok) throw refusal(`nothing was changed, because of ${answer.node}: ${answer.reason}`);
         if (answer.value.busy !== undefined) return answer.value.busy;
       }
       // The worker begins as soon as its node has the job, and then something has changed.

@@ -10,7 +10,10 @@ export const keys: Plugin = definePlugin({
   runtimes: ["node"],
   register(host) {
     host.provide(CommandLine, "keys", {
-      useValue: { commands, examples: { "keys status": "show the keys that seal messages between nodes" } },
+      useValue: {
+        commands,
+        examples: { "keys status": "show the keys that encrypt the traffic between nodes" },
+      },
     });
     host.provide(
       PeerService,
@@ -27,7 +30,7 @@ export const keys: Plugin = definePlugin({
       "shared-key",
       lazyService(async () => (await import("./shared-key.js")).sharedKeyService),
     );
-    host.provide(Procedures, "change to sealed frames", {
+    host.provide(Procedures, "change to encrypted packets", {
       useValue: { load: async () => (await import("./seal.js")).sealAll },
     });
     host.provide(Procedures, "rotation of all keys", {

@@ -12,7 +12,7 @@ import { isShared, typeOf } from "../../node/config/resource-risks.js";
 import { NewcomerFile } from "../../node/reconfigure/newcomer-file.js";
 import { replaceTakenUnits, takenUnits } from "../../node/host/taken-units.js";
 import type { NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { managedIn, type ManagedResource } from "../../node/plugins/lone-setup.js";
+import { managedIn, type ManagedResource } from "../../node/plugins/standalone-setup.js";
 import { datedName, type NewNode } from "./new-node.js";
 import { filesOf } from "./offer.js";
 import { loadSync } from "../../node/service-files/sync.js";
@@ -63,7 +63,7 @@ export async function giveBack(
     await node.clearState();
     await restoreFormer(machine.files, node, [stateDir, haDir]);
   } while (new NewcomerFile(machine.files, stateDir).exists());
-  node.say("deleted the configuration, keys and state of the cluster; its journal and logs stay");
+  node.say("deleted the configuration, keys and state of the cluster; its event log and log files remain");
   if (machine.files.blocking.exists(saved))
     node.say(
       `saved the files that may exist nowhere else in ${saved}; they may include keys, so delete it when you no longer need them`,

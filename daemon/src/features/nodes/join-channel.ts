@@ -1,5 +1,5 @@
 // The encrypted connection between a joining machine and the node that has invited it. Both prove that they know the token, which is never sent. It
-// follows the pattern NNpsk2 of the Noise framework, with the primitives of sealed frames: X25519, HKDF-SHA256 and AES-256-GCM.
+// follows the pattern NNpsk2 of the Noise framework, with the primitives of encrypted packets: X25519, HKDF-SHA256 and AES-256-GCM.
 //
 //   node     magic 8 | a new public key 32
 //   machine  a new public key 32 | proof 16
@@ -38,7 +38,7 @@ export class JoinChannel<Out> {
   async receive<In>(schema: v.GenericSchema<unknown, In>): Promise<In> {
     const length = (await this.reader.read(4)).readUInt32BE();
     const text = length > MAX_MESSAGE_BYTES ? undefined : this.incoming.open(await this.reader.read(length));
-    if (text === undefined) throw new Error("a message was changed on its way");
+    if (text === undefined) throw new Error("a message was changed in transit");
     const parsed = v.safeParse(schema, parsedJson(text.toString()));
     if (parsed.success) return parsed.output;
     throw new Error("a message has an unknown form; install the same version of Systole on both machines");

@@ -13,7 +13,7 @@ const GOOD_FOR_MS = 40_000;
 /** The pause after a failure that was confirmed. */
 const BAD_FOR_MS = 15_000;
 
-interface Verdict {
+interface FenceTestResult {
   readonly alerts: readonly Alert[];
   /** Failed tests in a row. The first may have met the test of another node, so it is not reported. */
   readonly failures: number;
@@ -21,7 +21,7 @@ interface Verdict {
 }
 
 export function fenceDevices(machine: Machine, { handle }: Pick<DaemonContext, "handle">): Source {
-  const verdicts = new Map<string, Verdict>();
+  const verdicts = new Map<string, FenceTestResult>();
   return {
     everyMs: EVERY_MS,
     async examine(signal) {
@@ -61,8 +61,14 @@ function alertsOf(self: string, { node, ok, devices }: NodeTest): readonly Alert
   const failed = devices.filter(({ problem, isForOthers }) => problem !== undefined && isForOthers !== true);
   const named = ok || failed.length > 0 ? failed : devices;
   if (named.length === 0) return [];
-  const text = `${self} ${ok ? `can fence ${node}, but not with every device` : `cannot fence ${node}`}`;
-  const reason = `${text}: ${named.map(({ device, problem }) => `${device}: ${problem}`).join("; ")}`;
+  const reason = named.map(({ device, problem }) => `${device} fails (${problem})`).join(", and ");
   const about = [node, ...new Set(failed.map(({ device }) => device))];
-  return [newAlert("cannot-fence", about, { reason, node, tester: self })];
+  return [
+    newAlert("cannot-fence", about, {
+      reason,
+      node,
+      tester: self,
+      how: ok ? "with every device" : undefined,
+    }),
+  ];
 }

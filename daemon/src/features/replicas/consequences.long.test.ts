@@ -22,7 +22,7 @@ describe("an order for a copy", () => {
   it("needs a replicated resource, and a node that is heard", () => {
     expect(targetOf("web", "alpha", on("alpha")[1])).toContain("those are: db");
     expect(on("delta")[0]).toContain("there is no node delta");
-    expect(on("alpha", LOST)[0]).toBe("the copy of db on alpha is not heard");
+    expect(on("alpha", LOST)[0]).toBe("the copy of db on alpha is unreachable");
   });
 
   it("promotes only without a primary, on a node that may serve", () => {
@@ -35,7 +35,7 @@ describe("an order for a copy", () => {
 
   it("says what a promotion may lose, which copy is better, and which machine must be off", () => {
     expect(lossesOf(on("bravo", LOST)[0]).join("\n")).toMatch(
-      /may lose the last writes of alpha\.\n.*charlie is furthest ahead, by 3 KiB.*\nMake sure that alpha is off/,
+      /may lose the last writes of alpha\.\n.*charlie is furthest ahead, by 3 KiB.*\nMake sure that alpha is powered off/,
     );
     expect(mayLoseOf({ ...on("bravo", LOST)[0], isDisabled: true })).toBe(
       "every write that the data on bravo lacks",
@@ -51,7 +51,7 @@ describe("an order for a copy", () => {
 
   it("copies only from a primary to a standby", () => {
     expect(whyNotCopied(on("bravo")[0])).toBeUndefined();
-    expect(whyNotCopied(on("alpha")[0])).toContain("alpha has the primary");
+    expect(whyNotCopied(on("alpha")[0])).toContain("alpha is the primary");
     expect(whyNotCopied(on("bravo", LOST)[0])).toContain("no primary to copy from");
   });
 });

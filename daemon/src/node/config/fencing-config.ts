@@ -199,7 +199,7 @@ export function checkStonith(
 // With two nodes and no quorum, the node that runs the groups fences first, and it may be the one that has lost the network.
 
 const UNGUIDED =
-  "without a ping node or a quorum, a node that has lost its network fences the healthy node, and then no node serves; add a ping node to the media, or a `quorum` to systole.yaml";
+  "without a ping node or a quorum, a node that has lost its network fences the healthy node, and then no node serves; add a ping node to `media`, or a `quorum` to systole.yaml";
 
 function isUnguided(
   { nodes, pings }: Pick<ClusterSettings, "nodes" | "pings">,
@@ -210,7 +210,7 @@ function isUnguided(
 
 // Checks of systole.yaml.
 
-interface FencingSurroundings {
+interface FencingContext {
   readonly self: string;
   readonly cluster: Pick<ClusterSettings, "nodes" | "pings" | "stonith">;
   readonly isExecutableFile: (path: string) => boolean;
@@ -219,7 +219,7 @@ interface FencingSurroundings {
 /** Checks `fencing` of systole.yaml against the cluster: the cluster would wait forever for a node that no device can fence. */
 export function checkFencing(
   file: SystoleSettings,
-  { self, cluster, isExecutableFile }: FencingSurroundings,
+  { self, cluster, isExecutableFile }: FencingContext,
   problems: Problems,
 ): void {
   const { settings, place } = file;
@@ -313,7 +313,7 @@ function checkNodes(
 
 function checkHooks(
   { settings, place }: SystoleSettings,
-  isExecutableFile: FencingSurroundings["isExecutableFile"],
+  isExecutableFile: FencingContext["isExecutableFile"],
   problems: Problems,
 ): void {
   for (const when of ["before", "after"] as const) {

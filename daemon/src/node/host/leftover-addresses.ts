@@ -49,7 +49,7 @@ export async function removeLeftovers(network: Network): Promise<Cleared> {
 }
 
 /**
- * Removes silent addresses of planned moves that a dead daemon did not complete, and the rules of all addresses that this host does not have. Where
+ * Removes silent addresses of switchovers that a dead daemon did not complete, and the rules of all addresses that this host does not have. Where
  * that fails, the rules stay, and the address stays silent.
  */
 async function removeHandovers({ addresses, handover }: Network): Promise<void> {
@@ -142,7 +142,7 @@ export async function reap(machine: Machine, { runDir }: ReapOptions, terminal: 
   if (found.kind === "alive") {
     const pid = found.pid === undefined ? "" : `, pid ${found.pid}`;
     terminal.err.write(
-      `systole reap: no address was removed, because a daemon runs at ${path}${pid}; \`systole stop\` stops it.\n`,
+      `systole reap: no virtual IP was removed, because a daemon runs at ${path}${pid}; \`systole stop\` stops it.\n`,
     );
     return EXIT_CODES.alreadyRunning;
   }

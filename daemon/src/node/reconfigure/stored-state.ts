@@ -1,4 +1,4 @@
-// systole.yaml.agreed: the revisions with which the next daemon of this node starts, before it can read the cluster record. The file is beside
+// systole.yaml.agreed: the revisions with which the next daemon of this node starts, before it can read the cluster state. The file is beside
 // systole.yaml, so a node that has lost its state directory still does not start with edits that were never applied.
 import { resolve } from "node:path";
 import type { Files } from "@systole/core/files";
@@ -37,4 +37,4 @@ export function localState(before: StoredState | undefined, { text, files }: Own
 }
 
 export const LOADED =
-  "this node has loaded the file; the others get it when they hear this node, unless they have applied another change meanwhile";
+  "this node has loaded the file; the others get it when they reach this node, unless they have applied another change meanwhile";

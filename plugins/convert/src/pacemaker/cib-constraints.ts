@@ -271,7 +271,7 @@ export class Constraints {
       forPromotion,
     });
     if (score > -MUST_SCORE) return;
-    // What must avoid an unpromoted copy waits until the copy on its node is promoted.
+    // What must avoid an unpromoted copy waits until the replica on its node is promoted.
     const order = { element, kind: "start-after", score: 1, role: "promoted" } as const;
     if (isUnpromoted) this.relations.push({ ...order, first: second, second: first });
     else if (leading === "unpromoted" && first.family.isPromotable)
@@ -341,7 +341,7 @@ export class Constraints {
     if (isBound || (isInterleaved && least === 0 && needsAll !== false)) return undefined;
     if (!isInterleaved && needsAll !== false)
       this.files.draft.todo(
-        "These clones are not interleaved, but Systole restarts the later one only when no copy of the first one runs. If each copy needs the one on its own node, delete `copies`.",
+        "These clones are not interleaved, but Systole restarts the later one only when no instance of the first one runs. If each instance needs the one on its own node, delete `copies`.",
         element,
       );
     return 1;

@@ -16,11 +16,11 @@ import { MemoryAttributes, MemoryClusterValues } from "@systole/sdk";
 import { silent } from "../../kit/logger.js";
 import type { Machine } from "../../kit/machine.js";
 
-/** Without a cluster there are no status messages, and no address has a lease. */
+/** Without a cluster there are no heartbeats, and no address has a lease. */
 const NO_PULSE: Pulse = { onPulse: () => () => undefined };
 
 /** Without a model the cluster has one node. */
-export function loneServices(machine: Machine, model?: ClusterModel): readonly HostService[] {
+export function standaloneServices(machine: Machine, model?: ClusterModel): readonly HostService[] {
   const self = model?.self ?? machine.system.hostname().toLowerCase();
   const peers = model?.nodes.filter((name) => name !== self) ?? [];
   const nodes = [nodeView(self, "active"), ...peers.map((name) => nodeView(name, "init"))];

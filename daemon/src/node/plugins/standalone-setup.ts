@@ -4,7 +4,7 @@ import { type ResourceAgent, type ResourceSpec, type ServiceProposal } from "@sy
 import type { Machine } from "../../kit/machine.js";
 import { timeLimit } from "../../kit/time.js";
 import { isBuiltIn } from "./load-plugins.js";
-import { agentsOf, builtInAgent } from "./lone-providers.js";
+import { agentsOf, builtInAgent } from "./standalone-providers.js";
 
 /** Time limit of a hook. `release` may start a database that has much to recover. */
 export const HOOK_MS = 600_000;
@@ -63,7 +63,7 @@ export async function proposalsFor(
   const replicated = proposals.filter(({ isReplicated }) => isReplicated).map(({ service }) => service);
   if (replicated.length < 2) return proposals;
   throw new Error(
-    `${replicated.join(" and ")} each need an address of their own; name one, and the other later with \`systole add\``,
+    `${replicated.join(" and ")} each need a virtual IP of their own; name one, and the other later with \`systole add\``,
   );
 }
 

@@ -20,7 +20,7 @@ export interface Situation {
   readonly follows: number;
 }
 
-export class Surroundings {
+export class RecordContext {
   situation: Situation = {
     coordinator: undefined,
     nodes: [],
@@ -57,7 +57,7 @@ export class Surroundings {
     return [...new Set([...configured.filter((name) => names.includes(name)), ...names])];
   }
 
-  /** Those of the nodes, apart from this one, that are not heard or do not meet the condition. */
+  /** Those of the nodes, apart from this one, that are unreachable or do not meet the condition. */
   lacking(
     nodes: readonly string[],
     condition: (peer: PeerRecord) => boolean = () => true,
