@@ -44,6 +44,9 @@ export function condition({ status }: Seen): HealthAnswer {
   if (outage !== undefined) return no(outage.text, { alerts });
   const move = alerts.find((one) => isProblem(one, "group-moving"));
   if (move !== undefined) return yes(move.text, { alerts });
+  const { summary } = status;
+  if (summary?.state === "not-monitored" || summary?.state === "unknown")
+    return yes(summary.text, { alerts });
   return yes(
     alerts.length === 0 ? "every group is served" : "every group is served, but a problem needs an operator",
     {

@@ -160,16 +160,16 @@ export class WebServer {
     if (path === "/metrics")
       return { status: 200, type: EXPOSITION_TYPE, body: exposition(await this.#metrics()) };
     if (path === "/api/events") return text(200, "");
-    const verdictOf = checkAt(path);
-    if (path !== "/api/status" && verdictOf === undefined)
+    const check = checkAt(path);
+    if (path !== "/api/status" && check === undefined)
       return text(404, `there is no ${path}; the page / lists all addresses`);
     try {
       const seen = await this.init.watch.seen(path === "/api/status" || path === "/health");
-      return verdictOf === undefined
+      return check === undefined
         ? { status: 200, type: JSON_TYPE, body: lineOf(seen.status) }
-        : verdictPage(verdictOf(seen));
+        : checkPage(check(seen));
     } catch (error) {
-      return verdictPage({ status: 503, reason: errorText(error) });
+      return checkPage({ status: 503, reason: errorText(error) });
     }
   }
 
@@ -266,7 +266,7 @@ function text(status: number, sentence: string): Page {
   return { status, type: TEXT_TYPE, body: sentence.endsWith("\n") ? sentence : `${sentence}\n` };
 }
 
-function verdictPage({ status, reason, details }: HealthAnswer): Page {
+function checkPage({ status, reason, details }: HealthAnswer): Page {
   return { status, type: JSON_TYPE, body: lineOf({ ok: status === 200, reason, ...details }) };
 }
 
