@@ -54,7 +54,7 @@ it("the loss of a ping node is a fault", () => {
   const scene =
     "cluster alpha bravo, around ping, deadtime 1s, keepalive 100ms, auto_failback off, special ipfail";
   const { faultsSeen } = account((cluster) => cluster.cut("alpha", "gateway"), scene);
-  expect(faultsSeen).toEqual([expect.stringContaining("bravo reaches more ping nodes than alpha")]);
+  expect(faultsSeen).toEqual([expect.stringContaining("bravo reached more ping nodes than alpha")]);
 });
 
 it("a daemon that wakes after the takeover does not erase the outage", () => {

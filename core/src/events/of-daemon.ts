@@ -204,7 +204,11 @@ export const JOURNAL_EVENTS = {
     { ...DELIVERY, ...REASON },
     "gives up an alert about {event} ({receiver}): {reason}",
   ),
-  "journal.dropped": event("warn", { entries: "number" }, "could not write {entries} entries to its event log"),
+  "journal.dropped": event(
+    "warn",
+    { entries: "number" },
+    "could not write {entries} entries to its event log",
+  ),
   "log.suppressed": event(
     ["info", "warn", "error"],
     { event: "text", times: "number" },

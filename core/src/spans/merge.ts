@@ -134,7 +134,9 @@ function standingAt(
   const state = nodes.length > 0 ? "served" : isOff ? "off" : "unserved";
   const causes = state === "unserved" ? idle : asked.filter(({ serving }) => serving.atMs === atMs);
   // In a partial cut, a node considers a peer lost that goes on with the others.
-  const untrue = whole.flatMap(({ node }) => ["was lost", "is offline", "is dead"].map((words) => `${node} ${words}`));
+  const untrue = whole.flatMap(({ node }) =>
+    ["was lost", "is offline", "is dead"].map((words) => `${node} ${words}`),
+  );
   const faults = causes.flatMap(({ serving }) => serving.fault ?? []);
   const fault = faults.find((text) => !untrue.some((loss) => text.startsWith(loss)));
   return { state, nodes, ...(fault !== undefined && { fault }) };

@@ -115,13 +115,16 @@ export function jsonText(document: unknown): string {
   return `${JSON.stringify(document, undefined, 2)}\n`;
 }
 
-/** Wraps a sentence into lines without newlines. */
+/** Wraps a sentence into lines without newlines. A line that is still wider than `most` is cut. */
 export function sentenceLines(
   { text, indent, mark = "", style }: Sentence,
   { output, textColumns }: Pick<Room, "output" | "textColumns">,
+  most: number = Number.POSITIVE_INFINITY,
 ): readonly string[] {
   const further = indent + " ".repeat(mark.length);
-  const lines = wrapped(sanitize(text), indent + mark, further, textColumns);
+  const lines = wrapped(sanitize(text), indent + mark, further, textColumns).map((line) =>
+    columnsOf(line) > most ? fitted(line, most) : line,
+  );
   return style === undefined ? lines : lines.map((line) => paint(output, style, line));
 }
 

@@ -215,8 +215,8 @@ class SyncTask implements DaemonTask {
     if (paths === undefined || problem !== undefined) return [];
     const remedy =
       unproven === undefined
-        ? `${advised`systole sync ${group} --from NODE`} copies that node's files to the others`
-        : `${unproven}, or copy them as they are with ${advised`systole sync ${group}`}`;
+        ? `Run ${advised`systole sync ${group} --from NODE`} to copy that node's files to the others.`
+        : `The sync waits, because ${unproven}, or run ${advised`systole sync ${group}`} to copy them as they are.`;
     return [newAlert("files-differ", [group], { files: `the files of ${group}`, paths, remedy })];
   }
 

@@ -24,17 +24,14 @@ it("status --check has one exit code for each level, and names the problem", asy
       const alerts = name === undefined ? [] : named;
       expect(await ask(machine, "status --check")).toMatchObject({ code, alerts });
     });
-  expect(await alpha.must("status --check")).toMatch(/^alpha is stable\n {2}every group is .*\n$/);
+  expect(await alpha.must("status --check")).toMatch(/^OK: .* is served\. The cluster is stable\.\n$/);
 
   const repairs = machines.map(failStarts);
   alpha.process("nginx")?.signal("SIGKILL");
   await cluster.pass(5000);
   for (const machine of machines) await reports(machine, 7, "group-unserved", "did not start");
   const { code, out } = await alpha.systole("status --check");
-  expect([code, out]).toEqual([
-    7,
-    saying(/^alpha sees an outage: no node serves its group\n {2}! no node serves /),
-  ]);
+  expect([code, out]).toEqual([7, saying(/^OUTAGE: (.*) is down\.\n {2}! \1 is down\. /)]);
   expect((await alpha.must("status")).replaceAll(/\d/g, "")).toContain(out.replaceAll(/\d/g, ""));
   for (const repair of repairs) repair();
   await alpha.must("cleanup");

@@ -109,7 +109,7 @@ describe("an isolated node, with a ping node", () => {
     cluster.start("cluster1");
     cluster.run(10_000);
     expect(cluster.holders()).toEqual([]);
-    expect(cluster.view("cluster1").why).toContain("cannot reach the quorum");
+    expect(cluster.view("cluster1").why).toContain("no quorum, so another node may be serving");
     cluster.heal();
     cluster.until(() => runs("cluster1"), DEAD_MS + 5 * KEEPALIVE_MS, "serves with it");
   });

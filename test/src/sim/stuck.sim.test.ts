@@ -21,7 +21,7 @@ it("a resource that failed to stop starts on no other node until an operator con
   expect(cluster.left.get("master")).toBe(false);
   expect(cluster.holders()).toEqual(["master"]);
   expect(cluster.view("cluster1").groups[0]?.why).toMatch(
-    /^master could not stop it, .* `systole fence confirm master`$/,
+    /^master could not stop it and .* `systole fence confirm master`$/,
   );
   cluster.kill("master", true);
   cluster.fenceBy("cluster1", "fence-confirm", "master");

@@ -293,7 +293,8 @@ function othersOf(world: World, group: GroupClaim, record: ClusterRecord, only?:
     .filter((name) => name !== world.self && name === (only ?? name))
     .map((name) => {
       const peer = peerOf(world, name);
-      if (peer === undefined || !isReady(peer)) return `${name} is ${peer?.state ?? "unknown"}`;
+      if (peer === undefined || !isReady(peer))
+        return `${name} is ${peer?.state === "dead" ? "offline" : "not ready"}`;
       const reported = peer.report?.groups.get(group.spec.key);
       return (
         exclusionOf(group.spec.key, name, record)?.text ??

@@ -117,7 +117,11 @@ export class Elections {
     if (former !== undefined)
       return because("placement", [former], `no other replica is promoted while that on ${former} may be`);
     if (starting !== undefined)
-      return because("placement", [starting], `no instance is promoted before that on ${starting} has started`);
+      return because(
+        "placement",
+        [starting],
+        `no instance is promoted before that on ${starting} has started`,
+      );
     const running = copies.filter((one) => order.isUp(one)).map(({ spec }) => spec.key);
     if (!hasData || running.length === 0) return undefined;
     const of = [...holders, ...running].join();

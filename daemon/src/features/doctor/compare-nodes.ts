@@ -95,15 +95,15 @@ export function fileFindings(
 ): readonly Finding[] {
   const files = group === undefined ? "the named files" : `the files of ${group}`;
   const remedy = isSynced
-    ? `${advised`systole sync ${group}`} copies those below \`paths\` of \`sync\`; add the others there`
-    : "copy the right ones to the other nodes";
+    ? `Add them to \`paths\` under \`sync\` if they are missing there, and run ${advised`systole sync ${group}`}.`
+    : "Copy the right ones to the other nodes.";
   const about = group === undefined ? [...new Set(differences.map(({ path }) => path))] : [group];
   const list = differences.slice(0, SHOWN_FILES).map(({ path, reason }) => `${path} (${reason})`);
   const more = differences.length > SHOWN_FILES ? ` and ${differences.length - SHOWN_FILES} more` : "";
   const paths = `${list.join(", ")}${more}`;
   return [
     ...(list.length === 0 ? [] : [newFinding("files-differ", about, { files, paths, remedy })]),
-    ...problems.map((text) => ({ ...newFinding("files-not-copied", about, { group, reason: text }), text })),
+    ...problems.map((reason) => newFinding("files-not-copied", about, { group, reason })),
     ...unanswered
       .filter(({ node }) => examined.includes(node))
       .map(({ node, reason }) => newFinding("files-not-compared", about, { files, node, reason })),

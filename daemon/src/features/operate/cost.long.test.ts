@@ -51,7 +51,7 @@ const NONE: Scene = { copies: { bravo: COPYING, charlie: COPYING } };
 
 it.each<[string, Scene, RegExp]>([
   ["stop", {}, /^$/],
-  ["stop", ONE, /afterwards no node would serve db, web without bravo/],
+  ["stop", ONE, /afterwards a failure of bravo stops db and web/],
   ["stop", NONE, /without alpha no other node can serve db, web/],
   ["stop", { obstructed: ["bravo"] }, /^warning: afterwards .* web without charlie: bravo cannot serve it/],
   [
@@ -59,9 +59,9 @@ it.each<[string, Scene, RegExp]>([
     { obstructed: ["bravo", "charlie"] },
     /no other node can serve web: bravo cannot serve it: no link/,
   ],
-  ["node standby BRAVO", ONE, /afterwards no node would serve db, web without alpha/],
+  ["node standby BRAVO", ONE, /afterwards a failure of alpha stops db and web/],
   ["node standby charlie", ONE, /^$/],
-  ["ban db bravo", ONE, /afterwards no node would serve db, web without alpha/],
+  ["ban db bravo", ONE, /afterwards a failure of alpha stops db and web/],
   ["maintenance off db", FORKED, /does not serve until `systole promote db bravo`/],
   ["maintenance off", { copies: { bravo: { state: "blocked" } } }, /^$/],
   ["node delete alpha --accept-loss", NONE, /the other copies of db may lack the last writes of alpha/],

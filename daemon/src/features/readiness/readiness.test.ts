@@ -174,7 +174,9 @@ it("reports a fence device that fails twice in a row, until it works again", asy
   const source = fenceDevices(machine, { handle: stub({ status: sampleStatus, fencing }) });
   const texts = async () => (await source.examine(signal)).alerts?.map(({ text }) => text);
   expect(await texts()).toEqual([]);
-  expect(await texts()).toEqual(["master cannot fence cluster1 with every device. Reason: left fails (no route)."]);
+  expect(await texts()).toEqual([
+    "master cannot fence cluster1 with every device. Reason: left fails (no route).",
+  ]);
   const other = {
     device: "left",
     level: 1,

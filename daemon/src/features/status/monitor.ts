@@ -133,7 +133,8 @@ export function monitorLines(status: StatusDocument, view: MonitorView): readonl
   return [
     ...headlineLines(status, output, width),
     ...wrapped(sanitize(status.why), "  ", "  ", width),
-    ...alertLines(alerts, view.isStill).flatMap((line) => sentenceLines(line, room)),
+    // A command is never wrapped, so it may be wider than the screen.
+    ...alertLines(alerts, view.isStill).flatMap((line) => sentenceLines(line, room, width)),
     "",
     heading(row(["  NODE", "STATE", "LINKS"], width)),
     ...status.nodes.flatMap((node) => nodeLines(node, status.node, view)),

@@ -6,13 +6,10 @@ import { EXIT_CODES } from "../../kit/exit-codes.js";
 import type { Machine } from "../../kit/machine.js";
 import type { OneNode } from "../../kit/options.js";
 import {
-  fitted,
   sanitize,
-  paint,
   sentenceLines,
   tableText,
   widthOf,
-  wrapped,
   type Output,
   type Room,
   type Row,
@@ -138,10 +135,8 @@ export function headlineLines(status: StatusDocument, output: Output, columns: n
   const { state, text } = summaryOf(status);
   const [label, style] = HEADLINES[state];
   const calm = state === "served" && status.stable ? " The cluster is stable." : "";
-  const most = roomOf(output).columns;
-  return wrapped(sanitize(`${label}: ${text}${calm}`), "", "  ", columns).map((line) =>
-    paint(output, style, line.length > most ? fitted(line, most) : line),
-  );
+  const sentence = { text: `${label}: ${text}${calm}`, indent: "", style };
+  return sentenceLines(sentence, { output, textColumns: columns }, roomOf(output).columns);
 }
 
 /** Each problem with its advice. `isStill` leaves out durations, which change all the time. */

@@ -112,7 +112,10 @@ export class Calls {
     const links = node.links.filter(({ state }) => state === "up");
     // A serial line is named by the path of its device.
     if (links.length > 0 && links.every((link) => link.name.startsWith("/")))
-      return failure("unsupported", "the node is reachable only on a serial line, which is too slow for this");
+      return failure(
+        "unsupported",
+        "the node is reachable only on a serial line, which is too slow for this",
+      );
     return this.isForgeable() ? REFUSALS.insecure : undefined;
   }
 

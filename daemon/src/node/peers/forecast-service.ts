@@ -80,8 +80,10 @@ async function costsOf(
       ({ group, cause }) => !known.some((one) => one.group === group && one.cause === cause),
     );
     for (const [cause, alike] of groupBy(added, (one) => one.cause))
-      for (const { groups, text } of riskSentences(alike.map((one) => ({ ...one, without }))))
-        costs.push({ of: "spare", cause, groups, text: `afterwards ${text}` });
+      for (const { groups, why } of riskSentences(alike.map((one) => ({ ...one, without })))) {
+        const text = `afterwards a failure of ${without} stops ${namesText(groups)}, because ${why}`;
+        costs.push({ of: "spare", cause, groups, text });
+      }
     if (clock.nowMs() > untilMs) break;
   }
   return costs;

@@ -16,7 +16,7 @@ export const REPLICATION_PROBLEMS = {
     text: "Commits hang on {primary}, the primary of {group}.",
     why: "Reason: {why}.",
     matters: "Clients wait for their commits.",
-    advice: "Bring a standby back, or run `systole move {group}` if the cause is on {primary}.",
+    advice: "Bring a replica back, or run `systole move {group}` if the cause is on {primary}.",
     meaning:
       "If the primary's server or disk hangs for 30 s, a standby takes over by itself. With `commit-alone: true` under `promotable`, commits need no standby.",
     level: "outage",

@@ -81,7 +81,13 @@ describe("a group that no node serves", () => {
   });
 
   it("is down only as far as a node without a quorum can see, because it may run on an unreachable one", () => {
-    const isolation = { policy: "release", rule: "denied", serves: false, why: "no quorum", quorum: [] } as const;
+    const isolation = {
+      policy: "release",
+      rule: "denied",
+      serves: false,
+      why: "no quorum",
+      quorum: [],
+    } as const;
     const status = { ...down({}, { isolation }), nodes: without("cluster1", "silent").nodes };
     expect(statusDocument(status).summary?.text).toBe(`${GROUP} is down, as far as master can see.`);
   });
@@ -127,7 +133,9 @@ describe("a group that runs on many nodes", () => {
   it("is degraded when one of its copies has failed", () => {
     const failed = ({ home }: GroupView) =>
       home === "bravo" ? { state: "failed" as const, why: "no licence" } : {};
-    expect(said(copies(failed)).map(({ text }) => text)).toEqual(["db@bravo has failed. Reason: no licence."]);
+    expect(said(copies(failed)).map(({ text }) => text)).toEqual([
+      "db@bravo has failed. Reason: no licence.",
+    ]);
   });
 
   it("needs a promoted copy if it is promotable", () => {

@@ -1,24 +1,28 @@
 // The problems of replicated resources. That there is no primary is among the outages of groups, in alerts.ts.
 import { groupBy } from "../../kit/group-by.js";
+import { wayToQuorum } from "./remedies.js";
 import { newAlert } from "../problems/problems.js";
 import { replicaState, isCatchingUp } from "./replication.js";
 import type { Copy, Replication } from "./replication-schema.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 
-export function replicationAlerts({
-  replication = [],
-  nodes,
-}: Pick<StatusDocument, "replication" | "nodes">): readonly Alert[] {
+export function replicationAlerts(status: Omit<StatusDocument, "alerts">): readonly Alert[] {
+  const { replication = [], nodes } = status;
   return replication.flatMap((one) => [
-    ...outageAlerts(one),
+    ...outageAlerts(one, status),
     ...one.copies.flatMap((copy) => copyAlerts(one.group, copy)),
     ...failoverAlerts(one, nodes),
     ...restartAlerts(one),
   ]);
 }
 
-function outageAlerts({ group, primary, outage: why }: Replication): readonly Alert[] {
-  return primary && why ? [newAlert("no-commits", [group], { group, primary, why })] : [];
+function outageAlerts(
+  { group, primary, outage: why }: Replication,
+  status: Omit<StatusDocument, "alerts">,
+): readonly Alert[] {
+  // Without a majority of the voters, no setting can let the primary go on alone.
+  const advice = status.agreement?.problem === undefined ? undefined : wayToQuorum(status);
+  return primary && why ? [newAlert("no-commits", [group], { group, primary, why, advice })] : [];
 }
 
 function copyAlerts(group: string, copy: Copy): readonly Alert[] {

@@ -59,7 +59,11 @@ describe("the status of a replicated resource", () => {
     const why = "only bravo may have the latest writes";
     const status = documentOf({ hasPrimary: false, view: { why }, copies: { alpha: { state: "waiting" } } });
     expect(status.alerts).toMatchObject([
-      { name: "no-primary", about: ["db", "web"], text: `db has no primary, so web is down too. Reason: ${why}.` },
+      {
+        name: "no-primary",
+        about: ["db", "web"],
+        text: `db has no primary, so web is down too. Reason: ${why}.`,
+      },
     ]);
     expect(checkCode(status)).toBe(7);
     expect(status.groups.filter(({ role }) => role !== undefined)).toEqual([]);

@@ -91,5 +91,5 @@ it("gives a reason in the past when its cause is over, and no scores that are eq
   changed({ kind: "mode", node: "alpha", mode: "standby" });
   expect(whyOf("web")).toMatch(/^alpha is in standby/);
   changed({ kind: "mode", node: "alpha", mode: "online" });
-  expect(whyOf("web")).toBe("alpha was in standby; bravo had the highest score: 100 (charlie 0)");
+  expect(whyOf("web")).toBe("it came here when alpha was stopping or in standby");
 });

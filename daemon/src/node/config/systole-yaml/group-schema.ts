@@ -107,7 +107,7 @@ const Promotable = mapping({
   "per-node": optional(Count, "Promoted instances on one node, e.g. `1`, which is the default."),
   "commit-alone": optional(
     v.boolean(),
-    "Whether the primary of a database acknowledges commits while no replica follows, e.g. `true`. They are then on one disk. Default: `true` with two nodes, and `false` with more.",
+    "Whether the primary of a database acknowledges commits while no replica follows, e.g. `true`. They are then on one disk. Without the key, it does so only in a cluster of two nodes.",
   ),
   prefer: optional(
     Prefer,
