@@ -204,7 +204,7 @@ OK: 10.10.180.220/24/eth0:0 is served. The cluster is stable.
 
   it("shows a clone once, with the reason for each copy, and names the node that decides where groups run", () => {
     const text = formatStatus(statusDocument(placedStatus()), plain);
-    expect(text.slice(text.indexOf("  alpha decides"), text.indexOf("\n\n  2 frames"))).toBe(
+    expect(text.slice(text.indexOf("  alpha decides"), text.indexOf("\n\n  2 packets"))).toBe(
       `  alpha decides where groups run
 
   GROUP                              STATE    WHERE

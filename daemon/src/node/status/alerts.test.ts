@@ -166,8 +166,8 @@ describe("while every group is served, an alert reports", () => {
       return said({ ...status, nodes, counters: { ...status.counters, framesRefused } })[0]?.advice;
     };
     expect(adviceWith(0, { "unknown-key": 60 })).toContain("compare `systole keys status`");
-    expect(adviceWith(0, {})).toContain("check its machine");
-    expect(adviceWith(7, { "unknown-key": 60 })).toContain("check its machine");
+    expect(adviceWith(0, {})).toContain("Check its machine");
+    expect(adviceWith(7, { "unknown-key": 60 })).toContain("Check its machine");
   });
 
   it("a dead link, a quorum that does not answer, and a full disk", () => {
