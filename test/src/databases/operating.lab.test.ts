@@ -69,7 +69,7 @@ describeInLab("operating PostgreSQL on three nodes", () => {
     expect((await native.lab.run("alpha", "node", "standby", standby())).stderr).toContain(
       `the commits of ${primary().name} would wait for a standby`,
     );
-    await native.until("the outage", async () => (await systole("status")).includes("acknowledges no write"));
+    await native.until("the outage", async () => (await systole("status")).includes("Commits hang on"));
     expect((await result("node", "standby", primary().name)).reason).toContain("no replica can take db over");
     for (const name of THREE) await systole("node", "online", name);
     await native.whole();

@@ -384,7 +384,7 @@ describeInLab("PostgreSQL", () => {
         const thaw = await freezeDisk(native.lab, primary.name, DISK);
         await expect
           .poll(async () => (await native.lab.run(standby.name, "status")).stdout, SOON)
-          .toMatch(/acknowledges no write: the disk of/);
+          .toMatch(/Commits hang on [^]*Reason: the disk of/);
         if (primary === bravo) await native.lab.systole(standby.name, "move", "db", "--timeout", "20");
         await native.writesAgain();
         expect(native.primary()).toBe(standby);

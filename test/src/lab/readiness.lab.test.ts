@@ -70,7 +70,7 @@ describeInLab("the list of problems", () => {
       (await alpha.host.run(["curl", "-s", `127.0.0.1:9664${path}`])).stdout;
 
     await bravo.host.must(["sh", "-ec", certificate(-1)]);
-    const text = "the certificate in /etc/nginx/cert.pem expired on";
+    const text = "The certificate in /etc/nginx/cert.pem expired on";
     await expect.poll(problems, SOON).toEqual([expect.stringContaining(`on bravo: ${text}`)]);
     expect((await lab.run("alpha", "status", "--check")).code).toBe(190);
     await expect.poll(() => page("/health"), SOON).toContain(text);

@@ -132,7 +132,7 @@ describe.skipIf(!isPossible)("with Exim and Alertmanager", () =>
       expect(await alertsNamed("SystoleTest")).toHaveLength(1);
       await expect.poll(() => subjectOf(mailsTo("ops")[0])).not.toBe("");
       expect(subjectOf(mailsTo("ops")[0])).toMatchInlineSnapshot(
-        `"[shop] Test: alpha is unreachable; web moved to bravo"`,
+        `"[shop] Test: alpha is offline; web moved to bravo"`,
       );
     });
 

@@ -154,7 +154,7 @@ it("says which data stays behind, in `init` and in `doctor`", async () => {
       "/opt/orders",
     ])
       expect(text).toMatch(new RegExp(`keeps data in (\\S+, )*${path}, (\\S+, )*which stays behind`));
-  expect(doctor).not.toMatch(/fence device|not the same|not compare/);
+  expect(doctor).not.toMatch(/fence device|do not agree|not compare/);
 });
 
 it("warns of a change that neither a start nor a test has tried", async () => {

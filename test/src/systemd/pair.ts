@@ -27,7 +27,7 @@ export const statusOf = async (machine: Machine): Promise<string> =>
 
 /** Waits until the group runs on this machine, and both nodes are active. */
 export async function runsOn(machine: Machine): Promise<void> {
-  const settled = new RegExp(`( active [^]*){2}^  web +started +on ${machine.name}`, "m");
+  const settled = new RegExp(`( online [^]*){2}^  web +started +on ${machine.name}`, "m");
   let status = "";
   const isSettled = async (): Promise<boolean> => settled.test((status = await statusOf(machine)));
   await waitFor(`the group to run on ${machine.name}`, isSettled, {

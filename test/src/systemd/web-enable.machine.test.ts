@@ -172,7 +172,7 @@ it("answers probes, and names a node whose page has stopped", async () => {
   await bravo.must("systemctl stop systole-web");
   await expect
     .poll(async () => (await alpha.run("systole status")).stdout, PATIENCE)
-    .toContain("bravo does not serve the page");
+    .toContain("bravo does not serve the web UI");
   await alpha.must("systole web enable");
   expect(await statuses(admin)).toEqual(["200", "200", "200"]);
 });

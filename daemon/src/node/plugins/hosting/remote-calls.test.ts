@@ -1,6 +1,7 @@
 // Tests calls between two sides that exchange frames.
+import { defineAgent } from "@systole/sdk";
 import { expect, it, vi } from "vitest";
-import { type Callable, frameOf, type Message, messagesFrom, RemoteCalls } from "./remote-calls.js";
+import { type Callable, frameOf, type Message, messagesFrom, methodsOf, RemoteCalls } from "./remote-calls.js";
 
 /** A message after its way through a frame. */
 function carried(message: Message): Message {
@@ -79,4 +80,10 @@ it("ends the subscriptions of a process that is gone, and fails the calls to it"
 
 it("refuses a packet that is too long before reading it", () => {
   expect(() => messagesFrom(() => Buffer.from("text")).next()).toThrow("a message has 1952807028 bytes");
+});
+
+it("finds `validate` among the methods of an agent whose author has written none", () => {
+  const never = () => Promise.reject(new Error("not called"));
+  const agent = defineAgent({ start: never, stop: never, status: never });
+  expect(methodsOf(agent).toSorted()).toEqual(["start", "status", "stop", "validate"]);
 });
