@@ -51,7 +51,10 @@ export interface FormatRules {
   conditionText(condition: NodeCondition): string;
   meets(condition: NodeCondition, node: string, attributes: ReadonlyMap<string, string>): boolean;
   /** `places`: paths such as `["constraints", 2]`. */
-  contradictionsIn(
-    rules: PlacementRules,
-  ): readonly { readonly message: string; readonly places: readonly (readonly (string | number)[])[] }[];
+  contradictionsIn(rules: PlacementRules): readonly {
+    readonly message: string;
+    /** The message without its advice, if constraints cannot all hold. */
+    readonly conflict?: string;
+    readonly places: readonly (readonly (string | number)[])[];
+  }[];
 }

@@ -271,7 +271,7 @@ it("reports a replaced edit of the spare until it is made again, and keeps it me
     await allHave(`${count}`, CONF);
   }
   await untilProblems(cluster, ["edits-replaced"]);
-  expect(await problems(alpha)).toContain(`written on bravo: ${SITE}`);
+  expect(await problems(alpha)).toContain(`on bravo were replaced. The sync has overwritten ${SITE}`);
   await bravo.must(/sync web --restore \d+/.exec(await alpha.must("doctor --json").catch(String))?.[0] ?? "");
   await allHave("on the spare", SITE);
   await untilProblems(cluster, []);

@@ -255,7 +255,9 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
     const beganMs = performance.now();
     const { stdout } = await lab.run("alpha", "doctor", "--json");
     lab.node("bravo").remove("/run/fault");
-    expect(stdout).toContain("The check bulb of the plugin lamp could not be completed. Reason: it did not answer within 5 s");
+    expect(stdout).toContain(
+      "The check bulb of the plugin lamp could not be completed. Reason: it did not answer within 5 s",
+    );
     expect(performance.now() - beganMs).toBeLessThan(20_000);
   });
 
@@ -271,7 +273,9 @@ resources: { ${LAMP}, spot: { agent: lamp2.0.0 } }`,
       await expect.poll(() => faults("alpha"), SOON).toBe("");
       alpha.write([{ path: "/run/chat-is-down", text: "" }]);
       await lab.node("charlie").stop();
-      await expect.poll(() => faults("alpha"), SOON).toContain("The plugin chat has failed. Reason: bad port");
+      await expect
+        .poll(() => faults("alpha"), SOON)
+        .toContain("The plugin chat has failed. Reason: bad port");
       alpha.remove("/run/chat-is-down");
       await lab.node("charlie").start();
     },

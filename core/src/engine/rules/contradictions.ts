@@ -29,6 +29,8 @@ export type RulesPath = readonly (string | number)[];
 export interface Contradiction {
   /** A sentence that says what is wrong and what to write instead. */
   readonly message: string;
+  /** Of constraints that cannot all hold: the message without its advice. */
+  readonly conflict?: string;
   /** At least one. When two rules contradict each other, the paths of both. */
   readonly places: readonly RulesPath[];
 }
@@ -212,8 +214,8 @@ function colocationContradictions(rules: PlacementRules): readonly Contradiction
     const chain = shortestWay(apart.from, apart.to, links);
     if (chain === undefined) return [];
     const words = chain.map(({ tie }) => `${tie.from} with ${tie.to}`).join(", ");
-    const message = `${apart.from} and ${apart.to} must be apart, and must be together (${words}): remove one of both, or give one a score`;
-    return { message, places: [...chain, apart].map(placeOfLink) };
+    const conflict = `${apart.from} and ${apart.to} must be apart, and must be together (${words})`;
+    return ofConstraints(conflict, [...chain, apart], "remove one of both, or give one a score");
   });
 }
 
@@ -240,15 +242,9 @@ function circleContradictions(rules: PlacementRules): readonly Contradiction[] {
     linksOf(rules, ({ kind, score }) => kind === "together" && score === undefined),
   );
   return [
-    ...starts.map((circle) =>
-      circleOf(circle, "starts after", "none of them could start first; remove one of the constraints"),
-    ),
+    ...starts.map((circle) => circleOf(circle, "starts after", "none of them could start first")),
     ...colocations.map((circle) =>
-      circleOf(
-        circle,
-        "is placed where it finds",
-        "none of them could be placed first; remove one of the constraints",
-      ),
+      circleOf(circle, "is placed where it finds", "none of them could be placed first"),
     ),
     ...promotionCircles(rules),
     ...(starts.length === 0 ? promotionsAfterThemselves(rules) : []),
@@ -263,10 +259,13 @@ function promotionsAfterThemselves(rules: PlacementRules): readonly Contradictio
   const kept = new Set<unknown>(startOrder(orders));
   return links
     .filter((_, at) => !kept.has(orders[at]))
-    .map(({ index, from, to }) => ({
-      message: `${to} comes after ${from}, which waits for ${to} through a promotion: that is a circle; remove one of the constraints`,
-      places: [["constraints", index]],
-    }));
+    .map((link) => {
+      const { from, to } = link;
+      return ofConstraints(
+        `${to} comes after ${from}, which waits for ${to} through a promotion: that is a circle`,
+        [link],
+      );
+    });
 }
 
 /** An instance can be promoted only after it has started, so it must not start after something that waits for its promotion. */
@@ -279,13 +278,8 @@ function promotionCircles(rules: PlacementRules): readonly Contradiction[] {
     const way = isPromoted(link) ? shortestWay(link.to, link.from, musts) : undefined;
     if (way === undefined) return [];
     const circle = [link, ...way];
-    const end = `${link.from} can be promoted only after it has started; remove one of the constraints`;
-    return [
-      {
-        message: `${circle.map(needText).join(", ")}: that is a circle, and ${end}`,
-        places: circle.map(placeOfLink),
-      },
-    ];
+    const end = `${link.from} can be promoted only after it has started`;
+    return [ofConstraints(`${circle.map(needText).join(", ")}: that is a circle, and ${end}`, circle)];
   });
 }
 
@@ -302,7 +296,15 @@ function needText(link: Link): string {
 
 function circleOf(circle: readonly Link[], verb: string, end: string): Contradiction {
   const chain = circle.map(({ from, to }) => `${to} ${verb} ${from}`);
-  return { message: `${chain.join(", ")}: that is a circle, so ${end}`, places: circle.map(placeOfLink) };
+  return ofConstraints(`${chain.join(", ")}: that is a circle, so ${end}`, circle);
+}
+
+function ofConstraints(
+  conflict: string,
+  links: readonly Link[],
+  advice = "remove one of the constraints",
+): Contradiction {
+  return { message: `${conflict}; ${advice}`, conflict, places: links.map(placeOfLink) };
 }
 
 function linksOf(

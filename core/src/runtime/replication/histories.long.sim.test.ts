@@ -388,7 +388,7 @@ it("elects nobody with a standby that was rolled back to a snapshot", async () =
   alpha.server.log = snapshot;
   restart(cluster, alpha);
   expect(await cluster.serves(20_000)).toBe(false);
-  expect(charlie.daemon?.replicas.views()[0]?.why).toContain("alpha has lost a part of the log");
+  expect(charlie.daemon?.replicas.views()[0]?.why).toContain("alpha has lost a part of the WAL");
   cluster.cuts.servers.clear();
   restart(cluster, bravo);
   expect(await cluster.becomesWhole()).toBe(true);

@@ -146,9 +146,7 @@ async function askPlan(
   const warn = (sentence: string): void => void terminal.err.write(`warning: ${sanitize(sentence)}\n`);
   if (!isPacked && entriesIn(file.text).some(({ use }) => isPath(use))) {
     const hasNewCode = (use: string): boolean =>
-      document.problems.some(
-        ({ code, message }) => code === "plugin.code-changed" && message.includes(` ${use} `),
-      );
+      document.problems.some(({ code, plugin }) => code === "plugin.code-changed" && plugin === use);
     try {
       const text = await withPackedFolders(machine, file.text, inUse, { hasNewCode, warn });
       if (text !== file.text)

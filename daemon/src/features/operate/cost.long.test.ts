@@ -52,8 +52,12 @@ const NONE: Scene = { copies: { bravo: COPYING, charlie: COPYING } };
 it.each<[string, Scene, RegExp]>([
   ["stop", {}, /^$/],
   ["stop", ONE, /afterwards a failure of bravo stops db and web/],
-  ["stop", NONE, /without alpha no other node can serve db, web/],
-  ["stop", { obstructed: ["bravo"] }, /^warning: afterwards .* web without charlie: bravo cannot serve it/],
+  ["stop", NONE, /without alpha no other node can serve db and web/],
+  [
+    "stop",
+    { obstructed: ["bravo"] },
+    /^warning: afterwards a failure of charlie stops web, because bravo cannot serve it/,
+  ],
   [
     "stop",
     { obstructed: ["bravo", "charlie"] },
@@ -64,7 +68,7 @@ it.each<[string, Scene, RegExp]>([
   ["ban db bravo", ONE, /afterwards a failure of alpha stops db and web/],
   ["maintenance off db", FORKED, /does not serve until `systole promote db bravo`/],
   ["maintenance off", { copies: { bravo: { state: "blocked" } } }, /^$/],
-  ["node delete alpha --accept-loss", NONE, /the other copies of db may lack the last writes of alpha/],
+  ["node delete alpha --accept-loss", NONE, /the other replicas of db may lack the last writes of alpha/],
 ])("says what %s costs a database with %j", async (line, scene, warning) => {
   expect(await warningsOf(line, replicatedStatus(scene))).toMatch(warning);
 });

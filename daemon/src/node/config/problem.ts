@@ -12,6 +12,8 @@ export interface Problem extends Position {
   readonly file: string;
   /** What is wrong and what to write instead. Never any text of `authkeys`. */
   readonly message: string;
+  /** Of `plugin.code-changed`: the plugin, as `use` names it. */
+  readonly plugin?: string | undefined;
 }
 
 /** What a parser returns: the value is as complete as the text allows, also when there are errors. */

@@ -91,6 +91,7 @@ const Problem = v.object({
   line: described(Count, "from 1; 0 for the whole file"),
   column: Count,
   message: v.string(),
+  plugin: optional(v.string(), "of `plugin.code-changed`: the plugin"),
 });
 
 const Step = v.object({

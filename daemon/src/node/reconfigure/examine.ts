@@ -76,13 +76,15 @@ export async function examine(
   const staying = request.running.model.plugins.filter(
     ({ from }) => !packed?.includes(from?.specifier ?? ""),
   );
-  for (const name of pluginsWithNewCode(machine, staying, request.startedAtMs ?? Infinity))
+  const changed = pluginsWithNewCode(machine, staying, request.startedAtMs ?? Infinity);
+  for (const name of changed)
     found.warning(
       WHOLE_FILE,
       "plugin.code-changed",
       `the plugin ${name} has new code, which the daemon only loads when it starts; restart the daemon`,
     );
-  return { ...files, problems: [...files.problems, ...found.found] };
+  const warnings = found.found.map((problem, at) => ({ ...problem, plugin: changed[at] }));
+  return { ...files, problems: [...files.problems, ...warnings] };
 }
 
 type Request = Omit<ExamineRequest, "systoleYaml"> & { readonly systoleYaml: GivenFile | undefined };

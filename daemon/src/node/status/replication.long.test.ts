@@ -67,7 +67,7 @@ describe("the status of a replicated resource", () => {
     ]);
     expect(checkCode(status)).toBe(7);
     expect(status.groups.filter(({ role }) => role !== undefined)).toEqual([]);
-    expect(status.groups.at(-1)?.why).toBe(`db has no primary: ${why}`);
+    expect(status.groups.at(-1)?.why).toBe(`db has no primary, because ${why}`);
   });
 });
 
@@ -83,7 +83,7 @@ describe("shortfallOf", () => {
       { copies: { bravo: { state: "following", lagBytes: 2 ** 30 } } },
       "the replica of db on bravo follows, but is 1 GiB behind",
     ],
-    [{}, { view: UNSAFE }, `a failover of db is not safe yet: ${UNSAFE.why}`],
+    [{}, { view: UNSAFE }, `a failover of db is not safe yet, because ${UNSAFE.why}`],
     [{}, { view: { ...UNSAFE, hasAutomaticFailover: false } }, undefined],
     [{ view: UNSAFE }, { view: UNSAFE }, undefined],
   ])("compares %j with %j", (before, now, expected) => {
@@ -96,6 +96,6 @@ it("a failover is not safe while no standby can serve the address", () => {
   expect(seen("bravo")).toMatchObject({ isFailoverSafe: true });
   expect(seen("bravo", "charlie")).toMatchObject({
     isFailoverSafe: false,
-    why: "web: bravo cannot serve it: no link",
+    why: "web could not follow, because bravo cannot serve it: no link",
   });
 });

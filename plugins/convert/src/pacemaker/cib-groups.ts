@@ -182,7 +182,7 @@ export class Groups {
 
   /** Returns whether anything has changed. */
   private resolve(
-    { message, places }: ReturnType<FormatRules["contradictionsIn"]>[number],
+    { message, conflict = message, places }: ReturnType<FormatRules["contradictionsIn"]>[number],
     links: readonly Link[],
   ): boolean {
     const { files, resources } = this.init;
@@ -216,7 +216,7 @@ export class Groups {
         `These groups are bound in both directions, and only one direction was converted. Check that ${second.family.id} may ${forPromotion ? "be promoted" : "run"} without ${first.family.id}.`,
         element,
       );
-    } else resources.disable(last.second.members, message.replace(/[:;] remove .*/, ""));
+    } else resources.disable(last.second.members, conflict);
     return true;
   }
 

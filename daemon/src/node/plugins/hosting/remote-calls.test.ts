@@ -1,7 +1,14 @@
 // Tests calls between two sides that exchange frames.
 import { defineAgent } from "@systole/sdk";
 import { expect, it, vi } from "vitest";
-import { type Callable, frameOf, type Message, messagesFrom, methodsOf, RemoteCalls } from "./remote-calls.js";
+import {
+  type Callable,
+  frameOf,
+  type Message,
+  messagesFrom,
+  methodsOf,
+  RemoteCalls,
+} from "./remote-calls.js";
 
 /** A message after its way through a frame. */
 function carried(message: Message): Message {
