@@ -35,12 +35,12 @@ export function allOf(texts: readonly string[]): string {
 const DID: Partial<Record<GroupCause, string>> = {
   "node-lost": "was offline",
   "node-leaving": "was stopping",
-  "node-mode": "was stopping or in standby",
-  failed: "could not serve it",
+  "node-mode": "was out of service",
 };
 
 /** The reason of a claim is shown as long as the claim lasts. This is the sentence for the time after its node has recovered. */
-export function inRetrospect(cause: GroupCause, node: string): string | undefined {
+export function inRetrospect(cause: GroupCause, node: string, why: string): string | undefined {
+  if (cause === "failed") return `it came here after a failure (${why})`;
   return DID[cause] && `it came here when ${node} ${DID[cause]}`;
 }
 

@@ -24,7 +24,7 @@ export const NODE_EVENTS = {
   "link.changed": event(
     ["info", "warn"],
     { ...NODE, link: "text", to: ["up", "dead"] },
-    ({ node, link, to }) => `${to === "dead" ? "no longer hears" : "hears"} ${node} on ${link}`,
+    ({ node, link, to }) => `${to === "dead" ? "no longer reaches" : "reaches"} ${node} on ${link}`,
     {
       meaning: "A node is reachable on a link again, or no longer.",
       causes: {

@@ -4,7 +4,7 @@ import { Mailbox } from "./mailbox.js";
 
 export class Peer {
   state: NodeState = "init";
-  reason = "no heartbeat yet";
+  reason = "not heard yet";
   generation = 0;
   heardAtMs: number | undefined;
   readonly mailbox = new Mailbox();

@@ -125,7 +125,7 @@ it("with placement rules, the explanation of each group shows the failures and g
   cluster.run(2600);
   const db = told(journals, ["charlie"], { name: "db" });
   expect(db).toMatch(
-    /charlie declares alpha offline[^]*charlie claims db: alpha was lost; charlie has the highest[^]*has started store/,
+    /charlie declares alpha offline[^]*charlie claims db: alpha is offline; charlie had the highest[^]*has started store/,
   );
   await golden("placed-db", db);
   const web = told(journals, ["charlie", "delta", "echo"], { name: "web" });
@@ -198,7 +198,7 @@ it("the explanation of a promotable group gives the reason why a copy was promot
   cluster.kill("alpha", true);
   cluster.run(3000);
   expect(told(journals, ["bravo"], { name: "metrics" })).toMatch(
-    /^metrics is promoted on bravo, started on charlie; not on alpha\n[^]*declares alpha offline[^]*has metrics promoted on bravo: alpha was lost[^]*bravo has promoted exporter/,
+    /^metrics is promoted on bravo, started on charlie; not on alpha\n[^]*declares alpha offline[^]*has metrics promoted on bravo: alpha is offline[^]*bravo has promoted exporter/,
   );
 });
 

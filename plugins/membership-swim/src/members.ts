@@ -126,7 +126,7 @@ function viewOf(member: Member, heardAtMs: number | undefined): NodeView {
 /** One node of the cluster, or this node itself. */
 export class Member {
   state: NodeState = "init";
-  reason = "not reached yet";
+  reason = "not heard yet";
   generation = 0;
   incarnation = 0;
   /** Set while the node is suspected. */

@@ -20,7 +20,7 @@ export class PingNodes {
     private readonly outbox: Outbox,
   ) {
     this.nodes = init.pingNodes.map(({ name, group }) => {
-      return { name, group, state: "init", reason: "not reached yet", heardAtMs: undefined, silentFromMs: 0 };
+      return { name, group, state: "init", reason: "not heard yet", heardAtMs: undefined, silentFromMs: 0 };
     });
   }
 

@@ -49,12 +49,12 @@ it.each([
 ])("a pulled cable is one message, and one when it is over: %s", async (_, make) => {
   const { alpha, told, titles, untilTold } = await reporting(make());
   alpha.card.plug(false);
-  await untilTold(/alpha is unreachable/);
+  await untilTold(/alpha is offline/);
   alpha.card.plug(true);
   await untilTold(/Resolved/);
   expect(titles).toEqual([
-    "bravo: alpha is unreachable; web moved to bravo",
-    "bravo: Resolved: alpha is unreachable",
+    "bravo: alpha is offline; web moved to bravo",
+    "bravo: Resolved: alpha is offline",
   ]);
   expect(told[0]?.text).toMatch(/web: moved from alpha to bravo; users waited \d/);
 });
@@ -66,13 +66,16 @@ it("60 groups move in one message, and another node closes it when the reporter 
   );
   const { alpha, bravo, told, untilTold } = await reporting(daemons(3), groups.join());
   alpha.cutPower();
-  await untilTold(/^bravo: alpha is unreachable; 60 groups moved to bravo/);
+  await untilTold(/^bravo: alpha is offline; 60 groups moved to bravo/);
   bravo.cutPower();
-  await untilTold(/^charlie: Outage: alpha is unreachable \(and 1 more\); 60 groups are not served/);
+  await untilTold(/^charlie: Outage: bravo is offline.*; 60 groups are down/);
   for (const machine of [alpha, bravo]) machine.powerOn();
-  await untilTold(/Resolved/);
-  expect(told.map(({ name }) => name)).toEqual(["incident.opened", "incident.updated", "incident.closed"]);
-  expect(new Set(told.map(({ incident }) => incident)).size).toBe(1);
+  await untilTold(/Resolved: alpha/);
+  await untilTold(/Resolved: bravo/);
+  // The outage is no update of the failover.
+  const names = ["incident.opened", "incident.opened", "incident.closed", "incident.closed"];
+  expect(told.map(({ name }) => name)).toEqual(names);
+  expect(new Set(told.map(({ incident }) => incident)).size).toBe(2);
   for (const { text } of told) expect(text.length).toBeLessThan(2000);
 });
 
@@ -89,8 +92,8 @@ it("planned changes are none; a crash on a node that does not report is one, als
   await alpha.must("restart-daemon");
   await untilTold(/Resolved/);
   expect(titles).toEqual([
-    "alpha: charlie finds that nginx has failed; web restarted on charlie",
-    "alpha: Resolved: charlie finds that nginx has failed",
+    "alpha: nginx has failed on charlie; web restarted on charlie",
+    "alpha: Resolved: nginx has failed on charlie",
   ]);
 });
 
@@ -112,7 +115,7 @@ it("a cable that is pulled five times is one incident, with few messages", async
     await untilServedBy(cluster, alpha.card.isUp ? "alpha" : "bravo");
   }
   await untilTold(/Resolved/);
-  expect(told.at(-1)?.text).toMatch(/alpha \w+ not heard \(\d times/);
+  expect(told.at(-1)?.text).toMatch(/alpha \w+ offline\. \(\d times/);
   expect(told.length).toBeLessThanOrEqual(5);
 });
 

@@ -61,7 +61,7 @@ const RESTING = "# The last node is in standby.";
 
 it.each([
   ["stop", 3, "", /^$/],
-  ["stop", 3, MAJORITY, /afterwards .* without bravo: charlie would have no quorum/],
+  ["stop", 3, MAJORITY, /afterwards a failure of bravo stops web, because charlie would have no quorum/],
   ["stop", 2, "", /afterwards a failure of bravo stops web/],
   ["stop", 2, MAJORITY, /afterwards a failure of bravo stops web/],
   ["node standby", 3, MAJORITY, /^$/],
@@ -69,8 +69,8 @@ it.each([
   ["node standby bravo", 3, RESTING, /afterwards a failure of alpha stops web/],
   ["node standby", 2, RESTING, /no other node can serve web: .*bravo is in standby/],
   ["node standby bravo", 2, RESTING, /^$/],
-  ["node maintenance bravo", 2, "", /without alpha: .*bravo is in maintenance/],
-  ["ban nginx bravo", 2, "", /without alpha: .*banned it from bravo/],
+  ["node maintenance bravo", 2, "", /a failure of alpha stops web, because bravo is in maintenance/],
+  ["ban nginx bravo", 2, "", /a failure of alpha stops web, because .*banned it from bravo/],
 ])("%s among %i nodes with %j warns, and goes on without a terminal", async (line, count, yaml, warning) => {
   const { alpha, machines } = await writtenWith(count, yaml);
   if (yaml === RESTING) await machines.at(-1)?.must("node standby");

@@ -157,7 +157,7 @@ export const DEFAULT_WEIGHT = 100;
 
 export class NodeRecord {
   state: NodeState = "init";
-  reason = "no heartbeat yet";
+  reason = "not heard yet";
   generation = 0;
   dialect: NodeView["dialect"] = "unknown";
   uuid: Uint8Array | undefined;

@@ -72,7 +72,7 @@ export function withPastReasons(view: PolicyView, nodes: readonly NodeView[]): P
     const isFit = online.has(node) && ![...obstacles, ...failures].some((one) => one.node === node);
     // A node stops only for a moment, whatever it does afterwards.
     const hasStopped = cause === "node-mode" && node !== "" && !view.record?.modes[node];
-    const why = isFit || hasStopped ? inRetrospect(cause, node) : undefined;
+    const why = isFit || hasStopped ? inRetrospect(cause, node, group.why) : undefined;
     return why === undefined ? group : { ...group, why };
   });
   return { ...view, groups };

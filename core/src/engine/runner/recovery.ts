@@ -260,7 +260,7 @@ export class Recovery {
 }
 
 function pauseText(member: Member | undefined): string | undefined {
-  return member && `${member.name} is down, and is started again later, because ${member.doubt?.reason}`;
+  return member && `${member.name} waits, because ${member.doubt?.reason}`;
 }
 
 function failureText(member: Member, reason: string): string {

@@ -84,7 +84,7 @@ export class Transfers {
   private published: Publish | undefined;
   /** The version that the heartbeats name. `NO_VERSION`: they carry the fields themselves. */
   private named = NO_VERSION;
-  /** There is a peer that this node does not reach, or has no heartbeat yet. */
+  /** There is a peer that this node does not reach, or has not reached yet. */
   private missesPeer = true;
   private nextUnasked = 0;
   /** The fields in the text of each download. A cache, which keeps them identical when a version is named again. */

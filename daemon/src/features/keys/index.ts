@@ -30,7 +30,7 @@ export const keys: Plugin = definePlugin({
       "shared-key",
       lazyService(async () => (await import("./shared-key.js")).sharedKeyService),
     );
-    host.provide(Procedures, "change to encrypted packets", {
+    host.provide(Procedures, "change to sealed frames", {
       useValue: { load: async () => (await import("./seal.js")).sealAll },
     });
     host.provide(Procedures, "rotation of all keys", {

@@ -11,7 +11,7 @@ import { MODES, Sealing, type SealingQuestion } from "./sealing-service.js";
 import type { TrustQuestion } from "./trusted-keys.js";
 
 export function seal(machine: Machine, options: OperateOptions, terminal: Terminal): Promise<number> {
-  const work = () => keyJob(machine, "change to encrypted packets", "keys seal", options, terminal);
+  const work = () => keyJob(machine, "change to sealed frames", "keys seal", options, terminal);
   return printResult(machine.clock, "keys seal", work, options, terminal);
 }
 

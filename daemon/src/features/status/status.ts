@@ -167,12 +167,19 @@ export const NODE_STATES: Readonly<Record<Node["state"], string>> = {
   ping: "reachable",
 };
 
+/** The fixed words of the JSON that an operator would not use. */
+const NODE_REASONS: Readonly<Record<string, string>> = {
+  silent: "no heartbeat",
+  "not heard yet": "no heartbeat",
+};
+
 function nodeRows(node: Node, self: string): readonly (Row | Sentence)[] {
+  const reason = NODE_REASONS[node.reason] ?? node.reason;
   const mark = node.name === self ? "*" : " ";
   const links = node.links.map((link) => `${link.name} ${link.state === "up" ? "up" : "down"}`).join(", ");
   const protocol = node.kind === "ping" || node.dialect === "unknown" ? "-" : node.dialect;
   return [
-    stateRow(`${mark} ${node.name}`, NODE_STATES[node.state], node.reason, protocol, links || "-"),
+    stateRow(`${mark} ${node.name}`, NODE_STATES[node.state], reason, protocol, links || "-"),
     ...nodeRemark(node, node.name === self),
   ];
 }
@@ -197,7 +204,9 @@ function nodeRemark(
   const said = [
     ...(kind === "arbiter" ? ["only votes"] : []),
     ...(watchdog === undefined || state === "dead" ? [] : [watchdogText(watchdog, isSelf)]),
-    ...(frames === undefined || frames === "nothing" ? [] : [`sends ${frames} frames`]),
+    ...(frames === undefined || frames === "nothing"
+      ? []
+      : [`sends ${frames === "sealed" ? "encrypted" : frames} packets`]),
     ...(weight === undefined ? [] : [`weight ${weight}`]),
     ...(site === undefined ? [] : [`site ${site}`]),
   ];

@@ -92,6 +92,15 @@ describe("a group that no node serves", () => {
     expect(statusDocument(status).summary?.text).toBe(`${GROUP} is down, as far as master can see.`);
   });
 
+  it("does not count as moving while it waits for a package manager, and can be moved", () => {
+    const resources = [
+      { name: GROUP, agent: "ipaddr", state: "started" },
+      { name: "nginx", agent: "nginx", state: "stopped", reason: "the package manager is at work" },
+    ] as const;
+    const [alert] = said(down({ owner: "master", state: "starting", resources }, { stable: false }));
+    expect(alert).toMatchObject({ name: "group-unserved", advice: expect.stringContaining("systole move") });
+  });
+
   it("is no outage if the quorum names another node that has it", () => {
     const isolation = {
       policy: "release",
@@ -166,8 +175,8 @@ describe("while every group is served, an alert reports", () => {
       return said({ ...status, nodes, counters: { ...status.counters, framesRefused } })[0]?.advice;
     };
     expect(adviceWith(0, { "unknown-key": 60 })).toContain("compare `systole keys status`");
-    expect(adviceWith(0, {})).toContain("Check its machine");
-    expect(adviceWith(7, { "unknown-key": 60 })).toContain("Check its machine");
+    expect(adviceWith(0, {})).toContain("Check the machine cluster1");
+    expect(adviceWith(7, { "unknown-key": 60 })).toContain("Check the machine");
   });
 
   it("a dead link, a quorum that does not answer, and a full disk", () => {

@@ -7,7 +7,7 @@ import { replicationBehind, replicationOf } from "./replication.js";
 import { replicationAlerts } from "./replication-alerts.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 import { isUnreachable, votedElsewhere } from "./summary.js";
-import { adviceOf, type Remedy, remedyFor, wayToQuorum } from "./remedies.js";
+import { adviceOf, isPaused, type Remedy, remedyFor, wayToQuorum } from "./remedies.js";
 
 /** The alerts in a document of any version; the first daemons sent none. */
 export function alertsIn(status: StatusDocument): Alert[] {
@@ -182,11 +182,15 @@ function serviceAlerts(status: Situation): readonly Alert[] {
   ];
 }
 
-function recordAlerts({ agreement, record }: Situation): readonly Alert[] {
+function recordAlerts(status: Situation): readonly Alert[] {
+  const { agreement, record, nodes } = status;
+  const advice = nodes.some(({ kind, state }) => kind !== "ping" && state === "dead")
+    ? wayToQuorum(status)
+    : undefined;
   return [
     ...(agreement?.problem === undefined
       ? []
-      : [newAlert("record-problem", [], { reason: agreement.problem })]),
+      : [newAlert("record-problem", [], { reason: agreement.problem, advice })]),
     ...(record?.conflicts ?? []).map((conflict) => newAlert("record-conflict", [conflict.setting], conflict)),
   ];
 }
@@ -252,7 +256,10 @@ function outageOf(key: string, copies: readonly Group[], status: Situation): Out
     return undefined;
   // A group that failed may try to start for ever, so it does not count as moving.
   const isBlocked =
-    failed || status.isolation?.serves === false || copies.some(({ cause }) => cause === "fencing");
+    failed ||
+    copies.some(isPaused) ||
+    status.isolation?.serves === false ||
+    copies.some(({ cause }) => cause === "fencing");
   const isMoving = isServed || (!stable && !isBlocked && unservedMsOf(copies) < MOVE_MS);
   const unseen = isLeftAlone || isMoving ? undefined : copies.find((one) => mayRunUnheard(one, status));
   if (unseen !== undefined) return { kind: "unseen", why: unseen.why, isServed };

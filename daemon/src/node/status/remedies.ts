@@ -7,7 +7,13 @@ type Group = StatusDocument["groups"][number];
 
 export type Remedy =
   | { readonly kind: "link" | "quorum" | "cleanup" | "clear" }
-  | { readonly kind: "fence" | "online" | "start"; readonly node: string };
+  | { readonly kind: "fence" | "online" | "start" | "move"; readonly node: string };
+
+/** A resource was stopped for a stated reason, as by a package manager, and the group waits for it on its node. */
+export const isPaused = ({ owner, resources }: Group): boolean =>
+  owner !== null &&
+  resources.some(({ state }) => state === "started") &&
+  resources.some(({ state, reason }) => state === "stopped" && reason !== undefined);
 
 /** What blocks most comes first. Undefined: no command is known to help. */
 export function remedyFor(instances: readonly Group[], hasFailed: boolean, status: Seen): Remedy | undefined {
@@ -16,6 +22,8 @@ export function remedyFor(instances: readonly Group[], hasFailed: boolean, statu
   if (isolation?.serves === false) return { kind: "quorum" };
   if (fencing[0] !== undefined) return { kind: "fence", node: fencing[0].node };
   if (hasFailed) return { kind: "cleanup" };
+  const paused = instances.find(isPaused);
+  if (paused?.owner) return { kind: "move", node: paused.owner };
   const isOfGroup = (name: string): boolean => instances.some(({ key, copyOf = key }) => copyOf === name);
   const canRun = (name: string): boolean => nodes.some((one) => one.name === name && one.state === "active");
   if (record?.wishes.some(({ kind, group, node }) => kind === "ban" && isOfGroup(group) && canRun(node)))
@@ -36,6 +44,8 @@ export function adviceOf(remedy: Remedy, group: string, status: Seen): string {
       return `If you are sure that ${remedy.node} is off, run ${advised`systole fence confirm ${remedy.node}`}.`;
     case "cleanup":
       return `Mend the cause, then run ${advised`systole cleanup ${group}`}.`;
+    case "move":
+      return `End that on ${remedy.node}, or run ${advised`systole move ${group}`}.`;
     case "clear":
       return `Run ${advised`systole clear ${group}`} to end its bans.`;
     case "online":

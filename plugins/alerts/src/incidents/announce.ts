@@ -20,6 +20,8 @@ const LONGEST_PAUSE_MS = 3_600_000;
 export interface Circumstances extends Teller {
   /** False: groups are moving, a further fault is likely, or other nodes may know better. */
   readonly isSettled: boolean;
+  /** An outage has begun, and will be an incident in a few seconds if it stays. */
+  readonly isOutageNear: boolean;
 }
 
 export interface Announcement {
@@ -36,6 +38,8 @@ export function announce(incident: Incident, now: Circumstances): readonly [Inci
   if (told !== undefined && isOver) return tell({ ...incident, closedMs: nowMs }, "incident.closed", now);
   if (!hasNews(incident, nowMs)) return [{ ...incident, dueMs: undefined }];
   const isSettled = now.isSettled && elapsedMs(activeMs, nowMs) >= QUIET_MS;
+  // An update would be the first message to mention that outage.
+  if (now.isOutageNear && told?.fields.severity === "warning") return [{ ...incident, dueMs }];
   if (isPausing(incident, nowMs) || (!isSettled && elapsedMs(dueMs, nowMs) < LONGEST_WAIT_MS))
     return [{ ...incident, dueMs }];
   return tell(incident, told === undefined ? "incident.opened" : "incident.updated", now);

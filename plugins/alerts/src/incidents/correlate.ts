@@ -5,7 +5,7 @@ import {
   type Fault,
   type Finding,
   type Incident,
-  isOfNode,
+  isLossOfNode,
   isOpen,
   isPresent,
 } from "./ledger.js";
@@ -114,15 +114,13 @@ function withFindings(incident: Incident, { findings, unheard, nowMs }: Observat
 const withoutNumbers = (text: string): string => text.replaceAll(/[\d.]+/g, "");
 
 /** Its readers know it as a small matter, and may not read its updates. */
-const isToldAsWarning = ({ told }: Incident): boolean =>
-  told?.fields.severities.includes("critical") === false;
+const isToldAsWarning = ({ told }: Incident): boolean => told?.fields.severity === "warning";
 
 /** An outage, or the loss of a node, never becomes an update of something smaller. */
 function hostFor(fault: Fault, open: readonly Incident[], nowMs: number): Incident | undefined {
   const isRecent = (atMs: number): boolean => elapsedMs(atMs, nowMs) < INCIDENT_LIMITS.joinMs;
   const hosts = open.filter((one) => !fault.isOutage || !isToldAsWarning(one));
-  const isSmaller = (one: Incident): boolean =>
-    isOfNode(fault) && isToldAsWarning(one) && !one.faults.some(isOfNode);
+  const isSmaller = (one: Incident): boolean => isLossOfNode(fault) && isToldAsWarning(one);
   return (
     hosts.findLast(
       ({ faults, activeMs }) => isRecent(activeMs) && faults.some((one) => one.subject === fault.subject),

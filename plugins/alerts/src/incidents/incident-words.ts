@@ -3,7 +3,14 @@ import { durationText } from "@systole/sdk";
 import { clockText, type ConfiguredCluster, dayText } from "@systole/sdk/daemon";
 import { shortened } from "../message.js";
 import { isUnserved } from "./correlate.js";
-import { type Effect, type Fault, type Incident, type IncidentFields, isPresent } from "./ledger.js";
+import {
+  type Effect,
+  type Fault,
+  type Incident,
+  type IncidentFields,
+  isLossOfNode,
+  isPresent,
+} from "./ledger.js";
 
 /** Lines of one section, and names in one line. */
 const MAX_ITEMS = 6;
@@ -66,6 +73,7 @@ function titleOf(incident: Incident, teller: Teller): string {
       ? "all nodes were down"
       : `${shortened(cause, MAX_CLAUSE_CHARACTERS)}${more > 0 ? ` (and ${more} more)` : ""}`;
   if (closedMs !== undefined) return `Resolved: ${what}`;
+  if (isUpdate && !isCritical && causes.length === 0) return "Update: the outage is over";
   const prefix = isCritical ? "Outage: " : told === undefined ? "" : "Update: ";
   const outcome =
     causes.length === 0 ? undefined : outcomeOf(effects.filter(({ held }) => held !== "disabled"));
@@ -98,7 +106,9 @@ function textOf(incident: Incident, teller: Teller): string {
     closedMs !== undefined
       ? `The incident is over. It began at ${timeText(beganMs)} and lasted ${durationText(Math.max(1000, endedMs - beganMs))}.`
       : `${service} The incident began at ${timeText(beganMs)}.`;
-  const advice = (present.length > 0 ? present : faults).flatMap((fault) => fault.advice ?? []);
+  const advice = (present.length > 0 ? present : faults.filter(({ isOutage }) => !isOutage)).flatMap(
+    (fault) => fault.advice ?? [],
+  );
   const sections = [
     state,
     wereAllDown(incident, teller)
@@ -121,12 +131,13 @@ function section(heading: string, all: readonly string[]): string {
   return lines.length === 0 ? "" : [`${heading}:`, ...lines.map((line) => `- ${line}`)].join("\n");
 }
 
-function faultText({ text, title = text, node, times, endedMs, id, eventMs }: Fault): string {
+function faultText({ text, title = text, node, times, endedMs, id, subject, eventMs }: Fault): string {
   // An event has no duration.
-  const isOver = endedMs !== undefined && (eventMs === undefined || id.startsWith("node-silent"));
+  const isOver = endedMs !== undefined && (eventMs === undefined || isLossOfNode({ id }));
   const notes = [
     ...(node === undefined ? [] : [`seen by ${node}`]),
-    ...(times > 1 ? [`${times} times`] : []),
+    // The event of a failed resource counts the failures itself.
+    ...(times > 1 && (eventMs === undefined || !subject.startsWith("group ")) ? [`${times} times`] : []),
     ...(isOver ? [`until ${clockText(endedMs).slice(0, 8)}`] : []),
   ];
   // The rest of the text may name a consequence, which has ended too.

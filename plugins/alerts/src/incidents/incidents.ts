@@ -21,7 +21,7 @@ import { type Note, Peers } from "./peers.js";
 
 /** A port of a switch may need this long before it forwards. */
 const RECONNECT_MS = 45_000;
-/** How long a new daemon waits for nodes that it has no heartbeat yet. */
+/** How long a new daemon waits for nodes that it has not reached yet. */
 const START_MS = 60_000;
 
 export interface IncidentHost {
@@ -176,6 +176,9 @@ export class Incidents {
       cluster: this.host.model().name,
       nodes: this.host.model().nodes,
       isSettled: status.stable && !isApart && !isMoreLikely,
+      isOutageNear: findings.some(
+        ({ isOutage, id, state }) => isOutage && state === "young" && !known.has(id),
+      ),
       service: serviceOf(status, findings),
     };
     const results = correlated.map((one) => (this.isReady ? announce(one, now) : ([one] as const)));

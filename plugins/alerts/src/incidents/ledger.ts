@@ -109,7 +109,7 @@ export type Ledger = v.InferOutput<typeof Ledger>;
 export const EMPTY_LEDGER: Ledger = { versions: {}, by: "", atMs: 0, isApart: false, incidents: [] };
 
 export const subjectOfNode = (name: string): string => `node ${name}`;
-export const isOfNode = ({ subject }: Fault): boolean => subject.startsWith(subjectOfNode(""));
+export const isLossOfNode = ({ id }: Pick<Fault, "id">): boolean => id.startsWith("node-silent ");
 export const isOpen = ({ closedMs }: Incident): boolean => closedMs === undefined;
 export const isPresent = ({ endedMs }: Fault): boolean => endedMs === undefined;
 

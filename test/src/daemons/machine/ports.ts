@@ -7,7 +7,7 @@ import { Random } from "@systole/sim";
 import { filesOf } from "./files.js";
 import { pluginsOf } from "./plugins.js";
 import type { SimulatedProcess } from "./process.js";
-import { type Child, type Machine, STANDARD_PLUGINS, type StartOptions } from "./product.js";
+import { type Child, type Machine, register, STANDARD_PLUGINS, type StartOptions } from "./product.js";
 import { socketsOf } from "./sockets.js";
 import { systemError } from "./world.js";
 
@@ -55,6 +55,8 @@ export function portsOf(process: SimulatedProcess): Machine {
       version: () => host.version,
       identityOf: () => host.version,
       ...STANDARD_PLUGINS,
+      // A plugin may keep state in `register`, which is that of one process.
+      plugins: STANDARD_PLUGINS.plugins.map(({ plugin }) => register(plugin)),
       onDemand: pluginsOf(process),
     },
   };

@@ -3,6 +3,7 @@ import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 export { runCommandLine } from "../../../../daemon/dist/cli.js";
+export { register } from "../../../../daemon/dist/kit/plugins.js";
 export { STANDARD_PLUGINS } from "@systole/program";
 export type * from "../../../../daemon/dist/kit/machine.js";
 export { after, pause, waitFor } from "../../../../daemon/dist/kit/time.js";

@@ -91,5 +91,5 @@ it("gives a reason in the past when its cause is over, and no scores that are eq
   changed({ kind: "mode", node: "alpha", mode: "standby" });
   expect(whyOf("web")).toMatch(/^alpha is in standby/);
   changed({ kind: "mode", node: "alpha", mode: "online" });
-  expect(whyOf("web")).toBe("it came here when alpha was stopping or in standby");
+  expect(whyOf("web")).toBe("it came here when alpha was out of service");
 });
