@@ -33,7 +33,7 @@ ${lines.join("")}
 "systole help COMMAND" describes a command. Any other command NAME runs the program systole-NAME from PATH.
 
 Exit codes: 0 done · 1 not done, the reason is on stderr · 2 plan: something to do · 4 not permitted ·
-  6 the configuration has errors · 7 status --check: a group is down · 64 wrong usage · 70 internal error ·
+  6 the configuration has errors · 7 status --check: no node serves a group · 64 wrong usage · 70 internal error ·
   102 no daemon answers · 108 a daemon runs already · 124 not done in time · 190 status --check: degraded
 `;
 }

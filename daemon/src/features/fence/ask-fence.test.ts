@@ -134,7 +134,7 @@ describe("systole fence NODE and confirm", () => {
     expect(daemon.log.events).toContainEqual({
       level: "info",
       event: "operator.requested",
-      fields: { kind: "fence", node: "cluster1" },
+      fields: { kind: "fence", node: "cluster1", user: expect.any(String) },
     });
   });
 

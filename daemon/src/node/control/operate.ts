@@ -80,8 +80,7 @@ export async function requestOperation(
 /** A daemon that stops or fails during an operation does not know its outcome. */
 export function failureOf({ code, reason }: ControlResponse & { readonly ok: false }): Answer {
   if (code !== "timeout" && code !== "stopping" && code !== "internal") return { ok: false, reason };
-  // The answer after a timeout says itself what continues.
-  const advice = code === "timeout" ? "" : "; `systole status` on any node shows whether it has taken effect";
+  const advice = "; `systole status` on any node shows whether it has taken effect";
   return { ok: false, reason: reason + advice, mayStillHappen: true };
 }
 
