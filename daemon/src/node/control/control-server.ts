@@ -265,7 +265,7 @@ export class ControlServer {
     if (answer !== undefined)
       return { code: answer.mayStillHappen === true ? "timeout" : "refused", reason: answer.reason };
     if (this.closing.signal.aborted) return { code: "stopping", reason: "the daemon is stopping" };
-    const reason = `not done within ${timeoutMs / 1000} s${awaited(handle)}, and it continues`;
+    const reason = `not done within ${timeoutMs / 1000} s${awaited(handle)}; it may still take effect`;
     return { code: "timeout", reason };
   }
 }
