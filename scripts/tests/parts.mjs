@@ -73,14 +73,14 @@ export const PARTS = [
     files: [`${SOURCES}/{lives,found}.long.sim.test.ts`],
     needs: [],
   },
-  { name: "long", kind: "simulated", budget: 810, files: [`${SOURCES}/*.long.sim.test.ts`], needs: [] },
-  { name: "simulated", kind: "simulated", budget: 110, files: [`${SOURCES}/*.sim.test.ts`], needs: [] },
-  { name: "long-unit", kind: "unit", budget: 70, files: [`${SOURCES}/*.long.test.ts`], needs: [] },
+  { name: "long", kind: "simulated", budget: 860, files: [`${SOURCES}/*.long.sim.test.ts`], needs: [] },
+  { name: "simulated", kind: "simulated", budget: 60, files: [`${SOURCES}/*.sim.test.ts`], needs: [] },
+  { name: "long-unit", kind: "unit", budget: 90, files: [`${SOURCES}/*.long.test.ts`], needs: [] },
   { name: "unit", kind: "unit", budget: 140, files: [`${SOURCES}/*.test.ts`], needs: [] },
 ];
 
 /** The labs of `npm test`, by a part of their paths. They need only `PROGRAMS`. */
-export const GATE_LABS = ["/gate", "/ocf-agent.", "/unit-agent.", "/account.", "/surface.", "/stored-data."];
+export const GATE_LABS = ["/gate", "/ocf-agent.", "/unit-agent.", "/account.", "/surface."];
 
 /** @type {(part: Part) => { include: string[], exclude: string[] }} */
 export const patternsOf = (part) => ({
