@@ -3,6 +3,7 @@ import type { IsolationPolicy, VotingRule } from "../../ports/index.js";
 import { isMajority } from "../consensus/rules.js";
 import { type Promises, votesOf } from "../isolation/promises.js";
 import { rowFor, sightOf, type QuorumVote, verdictOfPings } from "../isolation/table.js";
+import { NO_OTHER_NODE } from "../reason.js";
 import { nameOfVoter, quorumFor, type Roll } from "../record/voters.js";
 import type { Blocker, Loss } from "./outlook.js";
 
@@ -168,7 +169,7 @@ function prospectsWith(
   });
 }
 
-const NO_NODE: Blocker = { cause: "placement", why: "no other node is online" };
+const NO_NODE: Blocker = { cause: "placement", why: NO_OTHER_NODE };
 
 function permissionsOf(side: Side, losses: readonly Loss[], localViews: readonly LocalView[]): Permissions {
   const { isolation } = side;

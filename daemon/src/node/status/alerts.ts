@@ -7,7 +7,7 @@ import { replicationBehind, replicationOf } from "./replication.js";
 import { replicationAlerts } from "./replication-alerts.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 import { isUnreachable, votedElsewhere } from "./summary.js";
-import { adviceOf, isPaused, type Remedy, remedyFor, wayToQuorum } from "./remedies.js";
+import { adviceOf, isPaused, offlineMembers, type Remedy, remedyFor, wayToQuorum } from "./remedies.js";
 
 /** The alerts in a document of any version; the first daemons sent none. */
 export function alertsIn(status: StatusDocument): Alert[] {
@@ -184,9 +184,7 @@ function serviceAlerts(status: Situation): readonly Alert[] {
 
 function recordAlerts(status: Situation): readonly Alert[] {
   const { agreement, record, nodes } = status;
-  const advice = nodes.some(({ kind, state }) => kind !== "ping" && state === "dead")
-    ? wayToQuorum(status)
-    : undefined;
+  const advice = offlineMembers(nodes).length > 0 ? wayToQuorum(status) : undefined;
   return [
     ...(agreement?.problem === undefined
       ? []

@@ -55,9 +55,13 @@ export function adviceOf(remedy: Remedy, group: string, status: Seen): string {
   }
 }
 
+export function offlineMembers(nodes: Seen["nodes"]): readonly string[] {
+  return nodes.flatMap(({ name, kind, state }) => (kind !== "ping" && state === "dead" ? name : []));
+}
+
 /** A forced deletion needs no quorum, if it names all members that are offline. */
 export function wayToQuorum({ nodes, agreement }: Seen): string {
-  const missing = nodes.flatMap(({ name, kind, state }) => (kind !== "ping" && state === "dead" ? name : []));
+  const missing = offlineMembers(nodes);
   if (missing.length === 0)
     return "Start the missing nodes, or repair the network to them or to the witness.";
   const start = `Start ${missing.join(" or ")}, or repair the network.`;

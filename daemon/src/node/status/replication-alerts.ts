@@ -1,6 +1,6 @@
 // The problems of replicated resources. That there is no primary is among the outages of groups, in alerts.ts.
 import { groupBy } from "../../kit/group-by.js";
-import { wayToQuorum } from "./remedies.js";
+import { offlineMembers, wayToQuorum } from "./remedies.js";
 import { newAlert } from "../problems/problems.js";
 import { replicaState, isCatchingUp } from "./replication.js";
 import type { Copy, Replication } from "./replication-schema.js";
@@ -46,8 +46,8 @@ function copyAlerts(group: string, copy: Copy): readonly Alert[] {
 function failoverAlerts(replication: Replication, nodes: StatusDocument["nodes"]): readonly Alert[] {
   const { group, primary, hasAutomaticFailover, isFailoverSafe, why = "", copies } = replication;
   if (primary === undefined || isFailoverSafe || !hasAutomaticFailover || copies.length < 2) return [];
-  const offline = nodes.find(({ kind, state }) => kind !== "ping" && state === "dead");
-  const advice = offline && `Bring ${offline.name} back.`;
+  const [offline] = offlineMembers(nodes);
+  const advice = offline && `Bring ${offline} back.`;
   return [newAlert("failover-unsafe", [group], { group, primary, why, advice })];
 }
 
