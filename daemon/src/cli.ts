@@ -1,4 +1,4 @@
-// The command line of `systole`: the commands of the node itself, those of the plugins, and programs named `systole-COMMAND`.
+// The command line of `systole`: built-in commands, commands of plugins, and programs named `systole-COMMAND`.
 import { Command, CommanderError } from "commander";
 
 import { addedHelp, adviceFor, shortHelp } from "./help.js";

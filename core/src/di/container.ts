@@ -40,7 +40,7 @@ export class ServiceContainer {
   /** Keys of the existing services. */
   readonly #present = new Set<symbol>();
   #sealed = false;
-  /** The first failure of a `create`. Those that need this provider pass it on. */
+  /** The first error that `create` threw. Providers that depend on this one fail with it too. */
   #failure: SystoleError | undefined;
   #choices: ServiceChoices | undefined;
 

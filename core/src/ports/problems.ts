@@ -9,7 +9,7 @@ export interface Finding {
   readonly name: string;
   /** The groups, resources, nodes or files that it is about. */
   readonly about: readonly string[];
-  /** What is wrong. Absent: `text` says no more than that. */
+  /** The problem without its cause. Absent: `text` names no cause, and serves as the title. */
   readonly title?: string | undefined;
   /** What is wrong, and why. */
   readonly text: string;

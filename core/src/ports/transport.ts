@@ -197,8 +197,8 @@ export interface Sealer {
   /** Everything that sealing and opening change, as JSON, for a host that keeps nothing in memory. Absent: the sealer cannot run in a function. */
   snapshot?(): unknown;
   /**
-   * Goes on from a `snapshot`, or begins anew without one. `keys`: the public keys of each member, as the cluster state has them. Of all that go on
-   * from one snapshot, the host lets out the frames of only one.
+   * Resumes from `snapshot`, if one is given. `keys`: the public keys of each member, from the cluster state. If several instances resume
+   * from one snapshot, the host sends the packets of only one instance.
    */
   resume?(snapshot: unknown, keys: Readonly<Record<string, readonly string[]>>): Promise<void>;
 }

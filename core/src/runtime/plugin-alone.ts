@@ -10,7 +10,7 @@ export { isStartable, Lifecycle, lifecycleParts } from "./compose-plugins.js";
 
 export interface PluginAlone {
   readonly declarations: readonly Declaration[];
-  /** Creates a provider once, after those that it needs. Throws `PLUGIN_UNRESOLVED` or `PLUGIN_CYCLE` if that is not possible. */
+  /** Creates a provider once, after its dependencies. Throws `PLUGIN_UNRESOLVED` or `PLUGIN_CYCLE` if that is not possible. */
   make(token: Token<unknown>, name: string): unknown;
   /** The providers that exist, each after those that it needs. */
   made(): readonly MadeService[];

@@ -88,7 +88,7 @@ function spansOf(
   return joined(
     spans.map((span, index) => {
       const next = spans[index + 1];
-      // A node that comes back needs a moment to learn who serves.
+      // A returning node briefly knows of no active node, which is no outage.
       if (
         span.state === "unserved" &&
         span.toMs - span.fromMs < SEAM_MS &&

@@ -1,4 +1,4 @@
-// Ports for bundled plugins, beside those of `@systole/sdk/daemon`. Their providers inject nothing. Every command loads all plugins, so a provider
+// Ports for bundled plugins, in addition to `@systole/sdk/daemon`. Their providers inject nothing. Every command loads all plugins, so a provider
 // imports the code that does the work only when it is needed.
 import type { Check } from "@systole/core/ports";
 import type { Machine } from "../kit/machine.js";

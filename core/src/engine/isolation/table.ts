@@ -99,7 +99,7 @@ export const ROWS: readonly Row[] = [
     when: { sight: ["some"], quorum: ["denied"] },
     serve: "no",
     take: "no",
-    why: "this node cannot reach some peers, and those that it reaches have no quorum",
+    why: "this node cannot reach some peers, and the reachable nodes have no quorum",
   },
   {
     id: "in-part-asked",

@@ -156,7 +156,7 @@ export abstract class PlacementStrategy implements RecordFacts {
     return members && Object.keys(members);
   }
 
-  /** Adds the facts of placement and of the record to those of the `localView`. */
+  /** Completes `localView` with the placement and the cluster state. */
   picture(
     groups: Owned["groups"],
     world: World,

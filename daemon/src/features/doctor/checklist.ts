@@ -24,7 +24,7 @@ interface Service {
   readonly hasHealthCheck: boolean;
 }
 
-/** `findings`: those of this node, which the warnings neither repeat nor contradict. */
+/** `findings`: this node's findings. No warning repeats or contradicts one. */
 export async function checklistWarnings(
   machine: Machine,
   { model }: Pick<LoadedConfig, "model">,

@@ -71,7 +71,7 @@ export const commands: Commands = (program, terminal, machine) => {
       "address of this machine for the other nodes; repeat for each network",
       collect,
     )
-    .option("--keep-files", "do not replace the files that `sync` lists with those of the cluster")
+    .option("--keep-files", "keep this machine's version of the files under `sync`")
     .option("--replace-files", "replace files of the service that someone has written on this machine")
     .option("--stop-services", "stop a service that runs with data on this machine")
     .option("--replace-data", "let the cluster's database replace one that has been used on this machine")

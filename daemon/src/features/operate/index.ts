@@ -15,7 +15,7 @@ export const operate: Plugin = definePlugin({
           "move web": "move one group to another node",
           "restart nginx": "restart one resource where it runs",
           "ban web bravo": "keep a group off a node until `systole clear web`",
-          "disable web": "stop a group, and those that need it, until `systole enable web`",
+          "disable web": "stop a group and its dependent groups until `systole enable web`",
           standby: "move all groups of this node to other nodes",
           "node add third": "add a node to the cluster",
         },

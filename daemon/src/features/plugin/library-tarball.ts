@@ -23,7 +23,7 @@ interface Tarball {
   readonly bytes: Uint8Array;
 }
 
-/** The manifest is written anew, and only this program loads `dist/bundle`, apart from its functions. The rest exists only in a checkout. */
+/** Files to leave out: the manifest, which is generated, the program's own bundle except its functions, and files that only a checkout has. */
 const LEFT_OUT =
   /^package\.json$|^dist\/bundle\/(?!function-)|^(src|node_modules)\/|\.test\.|\.map$|tsconfig|tsbuildinfo/;
 

@@ -73,7 +73,7 @@ export type Sections = Readonly<
 
 /** What only the code of the plugins in a file can tell. This is a port, because the code that reads a configuration may not import the loader. */
 export interface PluginQuestions {
-  /** `keys`: those that the program does not know. */
+  /** `keys`: the keys of systole.yaml that the program does not know. */
   sections(machine: Machine, text: string, haDirectory: string, keys: readonly string[]): Promise<Sections>;
   agents(machine: Machine, model: ClusterModel): Promise<readonly string[]>;
 }

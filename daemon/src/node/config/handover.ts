@@ -148,6 +148,6 @@ function boundTo(group: GroupSpec, model: ClusterModel): readonly GroupSpec[] {
 function whyAddressesCut({ plugins }: ClusterModel): string | undefined {
   const settings = plugins.find(({ use }) => use === "agent-ipaddr")?.with;
   const { cloud, drainMs } = isRecord(settings) ? settings : {};
-  if (cloud !== undefined) return "refuses no new connection, but the cloud drops those that are open";
+  if (cloud !== undefined) return "refuses no new connection, but the cloud drops open connections";
   return drainMs === 0 ? "drops connections, because `addresses.drain` is 0s" : undefined;
 }

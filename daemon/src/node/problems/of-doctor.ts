@@ -102,7 +102,7 @@ export const DOCTOR_PROBLEMS = {
   },
   "files-not-found": {
     text: "No configuration files were found for {resource}.",
-    matters: "If it has any, the next node would use its own versions.",
+    matters: "If the service has configuration files, they may differ on the next node.",
     advice: "List its files under `sync` (docs/sync.md).",
     permitsUpdate: true,
   },

@@ -251,7 +251,7 @@ export const STATUS_PROBLEMS = {
   "disk-full": {
     text: "{writer} cannot write {place}.",
     why: "Reason: {reason}.",
-    matters: "What cannot be written is lost at the next failure.",
+    matters: "The next failure loses all data that could not be written.",
     advice: "Free or repair that disk. Writing then resumes by itself.",
     meaning: "A directory of the daemon, or of a service that runs here, is full, read-only or frozen.",
   },
@@ -279,7 +279,7 @@ export const STATUS_PROBLEMS = {
   },
   "edits-replaced": {
     text: "Edits of the files of {group} on {node} were replaced.",
-    why: "The sync has overwritten {paths} with those of the active node.",
+    why: "The sync has overwritten {paths} with the active node's version.",
     matters: "These edits are in force on no node.",
     advice:
       "To get them back, run `systole sync {group} --restore {version}` on {node}. To give them up, run `systole sync {group}`.",

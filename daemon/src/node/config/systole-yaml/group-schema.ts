@@ -58,7 +58,7 @@ const Clone = mapping({
   max: optional(Count, "Largest number of nodes that run it, e.g. `3`. Without it, all nodes."),
   "per-node": optional(
     Count,
-    "Instances on each node, e.g. `1`, which is the default. The second instance of a resource is called NAME.2, and its agent must distinguish the instances by name, as OCF agents and those of plugins can.",
+    "Instances on each node, e.g. `1`, which is the default. The second instance of a resource is called NAME.2, and its agent must distinguish the instances by name, as OCF agents and plugin agents can.",
   ),
 });
 

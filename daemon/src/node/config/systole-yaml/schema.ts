@@ -207,7 +207,7 @@ const OwnKeys = mapping({
 /** The values of the file. Times are in milliseconds. */
 export type SystoleYaml = v.InferOutput<typeof OwnKeys>;
 
-/** With the keys of the program's plugins. `checked`: those that plugins have checked already. */
+/** Includes the keys of the program's plugins. `checked`: the keys that plugins have checked already. */
 export function systoleYamlSchema(
   installation: Installation,
   checked: readonly string[] = [],
