@@ -1,4 +1,5 @@
 // The reason why a group runs where it does, or does not run: a code and names for programs, and a sentence for people. The sentence may be reworded.
+// It ends up inside the sentences of others, so it has no colon and no advice, and what an agent has said stands in parentheses.
 import type { GroupCause } from "../ports/index.js";
 
 export interface Reason {
@@ -14,7 +15,7 @@ export function because(cause: GroupCause, about: readonly (string | undefined)[
 
 /** An obstacle on a node has the cause `failed`, because the group does not work there and must stop at once. */
 export function cannotServe(node: string, obstacle: string): Reason {
-  return because("failed", [node], `${node} cannot serve it: ${obstacle}`);
+  return because("failed", [node], `${node} cannot serve it (${obstacle})`);
 }
 
 /** The cause and the first names are those of the first reason. */
@@ -40,7 +41,7 @@ const DID: Partial<Record<GroupCause, string>> = {
 
 /** The reason of a claim is shown as long as the claim lasts. This is the sentence for the time after its node has recovered. */
 export function inRetrospect(cause: GroupCause, node: string, why: string): string | undefined {
-  if (cause === "failed") return `it came here after a failure (${why})`;
+  if (cause === "failed") return `it came here because ${why}`;
   return DID[cause] && `it came here when ${node} ${DID[cause]}`;
 }
 

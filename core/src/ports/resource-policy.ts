@@ -392,6 +392,8 @@ export interface GroupView {
   readonly copyOf?: string;
   /** The node that serves the group although it is not `started`: it hands the group over, or a change leaves the services running. Absent: none. */
   readonly servedBy?: string;
+  /** It waits on its owner for a service that was stopped on purpose, as by a package manager. */
+  readonly paused?: boolean;
   /** Absent: it is not promoted. */
   readonly role?: "promoted";
   /** At least one copy of its group should be promoted. Absent: none. */

@@ -78,7 +78,7 @@ describe("start", () => {
     const result = await agent.start(web, live());
     expect(result).toMatchObject({ ok: false, kind: "error" });
     expect(reasonOf(result)).toContain(
-      "web.service is failed (failed, exit-code): Job for web.service failed",
+      'web.service has failed with the result "exit-code": Job for web.service failed',
     );
   });
 

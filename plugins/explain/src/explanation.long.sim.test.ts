@@ -125,7 +125,7 @@ it("with placement rules, the explanation of each group shows the failures and g
   cluster.run(2600);
   const db = told(journals, ["charlie"], { name: "db" });
   expect(db).toMatch(
-    /charlie declares alpha offline[^]*charlie claims db: alpha is offline; charlie had the highest[^]*has started store/,
+    /charlie declares alpha offline[^]*charlie claims db: alpha is offline, and charlie had the highest[^]*has started store/,
   );
   await golden("placed-db", db);
   const web = told(journals, ["charlie", "delta", "echo"], { name: "web" });

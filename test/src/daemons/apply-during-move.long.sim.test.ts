@@ -155,7 +155,7 @@ it("changes nothing if the move outlasts the command", async () => {
   const { err } = await set(bravo, web("flawed", "shop")).systole("apply --timeout 3");
   await moved;
   await cluster.pass(20_000);
-  expect(err).toContain("charlie prepares to take it over");
+  expect(err).toContain("web is about to move to charlie");
   expect(await alpha.must("config history")).toBe(history);
 });
 

@@ -43,7 +43,7 @@ it("explains a move from its own journal and from a copy, and says first how its
 
 it("reports a missing journal, and prints entries as sentences, or unchanged with --json", async () => {
   const { alpha } = await daemons(0);
-  await expect(alpha.must("explain web")).rejects.toThrow(/with 1:.*no journal/s);
+  await expect(alpha.must("explain web")).rejects.toThrow(/with 1:.*no event log/s);
   expect(await alpha.systole("events")).toMatchObject({ code: 1, out: "" });
   const fields = { node: "bravo", to: "dead", reason: "silent" };
   const entry = { node: "alpha", level: "warn", name: "node.changed", fields };

@@ -47,7 +47,7 @@ describeInLab("a systemd unit as a resource", () => {
       const { status, stdout } = testAgent("systemd:broken", "--json");
       const { steps } = JSON.parse(stdout) as { steps: { name: string; kept: boolean; reason: string }[] };
       expect(steps.filter(({ kept }) => !kept).map(({ name }) => name)).toEqual(["start"]);
-      expect(steps[1]?.reason).toContain("broken.service is failed (failed, exit-code)");
+      expect(steps[1]?.reason).toContain('broken.service has failed with the result "exit-code"');
       expect(status).toBe(1);
       expect(run("systemctl", "is-failed", "broken.service").stdout.trim()).toBe("inactive");
     },

@@ -53,7 +53,7 @@ describe.each(Object.entries(POLICIES))("an obstacle with policy %s", (_, boot) 
     obstruct(cluster, "alpha");
     expect(settlesOn(cluster)).toBe("charlie");
     const [view] = cluster.view("bravo").groups;
-    expect(view?.why).toContain("alpha cannot serve it: eth0 has no link");
+    expect(view?.why).toContain("alpha cannot serve it (eth0 has no link)");
     expect(view?.obstacles?.map(({ node }) => node)).toEqual(["alpha", "bravo"]);
     expect(view?.failures).toBeUndefined();
     obstruct(cluster, "alpha", false);

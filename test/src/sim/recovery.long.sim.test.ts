@@ -77,7 +77,7 @@ describe("a single failure", () => {
     cluster.failures.set("master nginx start", BROKEN);
     crash("master");
     cluster.run(20_000);
-    expect(cluster.view("master").groups[0]?.why).toMatch(/it waits \d+ s before it is restarted/);
+    expect(cluster.view("master").groups[0]?.why).toMatch(/is restarted after \d+ s/);
     cluster.failures.clear();
     cluster.until(() => serves("master"), 40_000, "served again");
   });
@@ -144,7 +144,7 @@ describe("recovery settings of a resource", () => {
     cluster.until(() => cluster.holders("10.0.0.1").length === 0, SOON_MS, "down");
     cluster.run(1000);
     for (const name of cluster.names) expect(cluster.view(name).groups[0]).toMatchObject({ state: "failed" });
-    expect(cluster.view("cluster1").groups[0]?.why).toContain("systole cleanup");
+    expect(cluster.view("cluster1").groups[0]?.why).toContain("stays down because it has `on-fail: stop`");
     cluster.kill("master", true);
     cluster.run(30_000);
     expect(cluster.holders()).toEqual([]);

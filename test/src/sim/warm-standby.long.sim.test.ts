@@ -118,7 +118,7 @@ describe.each([
     expect(seen()).toEqual(NODES.map(() => ({ node: "bravo", state: "started" })));
     cluster.failures.set("bravo nginx warm", { ok: false, kind: "error", reason: "cannot bind" });
     cluster.run(15_000);
-    const reason = "nginx: cannot bind";
+    const reason = "nginx failed (cannot bind)";
     expect(seen()).toEqual(NODES.map(() => ({ node: "bravo", state: "failed", reason })));
     expect([steps("bravo"), warm()]).toEqual([["warm nginx", "stop nginx", "warm nginx", "stop nginx"], []]);
     cluster.failures.clear();

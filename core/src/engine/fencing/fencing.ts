@@ -232,7 +232,7 @@ export class FencingCases {
     if (verdict === "back")
       this.init.emit(eventEffect("fence.node-back", { node, why: "it was fenced, and has restarted" }));
     if (verdict !== "lied") return;
-    const risk = "it was reported as fenced and is still running: the fence device did not switch it off";
+    const risk = "it was reported as fenced, but the fence device did not switch it off";
     this.init.emit(eventEffect("fence.lied", { node, risk }));
   }
 

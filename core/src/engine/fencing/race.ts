@@ -84,7 +84,7 @@ export function isTurnOf(
 
 /** Why the silent node must be fenced, as a sentence. */
 export function whySilent({ victim, groupsThere, idle }: Race): string {
-  if (idle) return `${victim} is offline; it ran no group, and must not take one over`;
+  if (idle) return `${victim} is offline, and must not take over a group`;
   if (groupsThere === undefined) return `${victim} was never reachable, and may run any group`;
   return `${victim} is offline, and may still run its groups`;
 }

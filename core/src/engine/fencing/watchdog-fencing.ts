@@ -282,7 +282,7 @@ function viewOf(node: string, { timeoutMs, reason }: Omit<Note, "peers">, waitMs
 }
 
 function troubleOf(mailbox: MailboxContent | undefined): string | undefined {
-  if (mailbox?.kind === "unreadable") return `its mailbox cannot be read: ${mailbox.reason}`;
+  if (mailbox?.kind === "unreadable") return `its mailbox cannot be read (${mailbox.reason})`;
   if (mailbox?.kind !== "fence") return undefined;
   return `${mailbox.from} has fenced it, and has not reached it since; if ${mailbox.from} is off, run ${advised`systole fence confirm ${mailbox.from}`} there`;
 }

@@ -249,11 +249,11 @@ function answerTo(
     Object.keys(roll.voters).some((id) => nameOfVoter(id) === name);
   const ofService = (witnesses: readonly string[] = []): QuorumOutcome => {
     if (winner !== undefined && !left.includes(winner))
-      return { verdict: "denied", why: `${lack}: ${winner} would have the lease` };
+      return { verdict: "denied", why: `${lack}, because ${winner} would have the lease` };
     const silent = witnesses.filter((name) => gone.includes(name) || roll.silent.includes(name));
     // The check of a quorum fails with any one of its witnesses, but a majority of them is enough.
     const failure = witnesses.length > 1 ? undefined : silence;
-    if (failure !== undefined) return { verdict: "unreachable", why: `${lack}: ${failure}` };
+    if (failure !== undefined) return { verdict: "unreachable", why: `${lack} (${failure})` };
     const answers = silent.length === 0 || 2 * silent.length < witnesses.length;
     return {
       verdict: answers ? "granted" : "unreachable",

@@ -177,7 +177,8 @@ function claimHere(group: GroupFacts, world: World, record: ClusterRecord): Next
     return { waiting: because("node-joining", [group.home], `${group.home} is joining`) };
   const candidate = firstInLine(group, world, record);
   if (candidate === undefined) return { waiting: joined(`${gone.text}, and no node can take it`, gone) };
-  if (candidate !== world.self) return { waiting: joined(`${gone.text}; ${candidate} takes it over`, gone) };
+  if (candidate !== world.self)
+    return { waiting: joined(`${gone.text}, so ${candidate} takes it over`, gone) };
   return takeoverBlocker(group, gone, world) ?? { owner: world.self, why: gone };
 }
 

@@ -246,7 +246,7 @@ class HeartbeatMembership implements MembershipMachine {
       case "replayed":
         this.troubles.note(
           `replayed ${node.name}`,
-          `${node.name} sends generation ${generation} after ${node.generation}: a second machine has its name and key, its clock or its saved state was set back, or old packets are replayed; switch that machine off, or correct the clock and restart the node`,
+          `${node.name} sends generation ${generation} after ${node.generation}. A second machine has its name and key, its clock or its saved state was set back, or old packets are replayed. Switch that machine off, or correct the clock and restart the node`,
         );
         this.outbox.event("message.replayed", {
           node: node.name,

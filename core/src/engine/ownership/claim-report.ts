@@ -67,6 +67,8 @@ export interface GroupReport {
   readonly obstacle?: string;
   /** Clients get answers from the reporting node although the group is not `started` there. Unlike `NodeReport.serves`, no decision depends on it. */
   readonly answers?: true;
+  /** The group waits on the reporting node for a service that was stopped on purpose. No decision depends on it. */
+  readonly paused?: true;
   /** The reporting node is the warm standby of a group with `warm`. No decision depends on it. */
   readonly warm?: "started" | "failed";
   /** The reporting node could take the group over early. Only the forecast depends on it. */
@@ -140,6 +142,7 @@ const FLAGS = {
   warm: 128,
   warmFailed: 256,
   early: 512,
+  paused: 1024,
 } as const;
 const UNTOLD_OBSTACLE = "`systole status` on that node shows why";
 
@@ -280,6 +283,7 @@ function flagsOf(group: GroupReport): number {
     (group.answers === true ? FLAGS.answers : 0) |
     (group.warm === "started" ? FLAGS.warm : group.warm === "failed" ? FLAGS.warmFailed : 0) |
     (group.early === true ? FLAGS.early : 0) |
+    (group.paused === true ? FLAGS.paused : 0) |
     (group.failed ? failed : 0) |
     (group.exhausted ? exhausted : 0) |
     (group.down ? down : 0) |
@@ -366,6 +370,7 @@ function decodeGroup(entry: unknown): readonly [string, GroupReport] | undefined
       ...((flags & FLAGS.warm) !== 0 && { warm: "started" }),
       ...((flags & FLAGS.warmFailed) !== 0 && { warm: "failed" }),
       ...((flags & FLAGS.early) !== 0 && { early: true }),
+      ...((flags & FLAGS.paused) !== 0 && { paused: true }),
       ...(reasonText !== "" && { reason: reasonText }),
       ...((flags & FLAGS.obstacle) !== 0 && {
         obstacle: isText(obstacle) ? withoutSecrets(obstacle) : UNTOLD_OBSTACLE,

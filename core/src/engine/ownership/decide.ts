@@ -41,7 +41,7 @@ export function decideGroup(group: GroupFacts, world: World, director: Director)
       waiting: because(
         "failed",
         [world.self],
-        "it failed on this node and no other node can take it; the next attempt follows later",
+        "it failed on this node, and is tried again later because no other node can take it",
       ),
       againAtMs,
     };
@@ -180,7 +180,8 @@ function decideConflict(
 /** What this node must wait for before it takes a group whose owner is gone. Undefined: nothing. */
 export function takeoverBlocker(group: GroupFacts, gone: Reason, world: World): NextClaim {
   const { owner } = group.claim;
-  if (world.standing.take === "no") return { waiting: joined(`${gone.text}; ${world.standing.why}`, gone) };
+  if (world.standing.take === "no")
+    return { waiting: joined(`${gone.text}, and ${world.standing.why}`, gone) };
   const isFree = owner === undefined || peerOf(world, owner)?.state === "dead";
   const stuck = mayRunStuck(group, world) ?? (isFree ? mayRunUnreadable(world) : undefined);
   if (stuck !== undefined) return { waiting: stuck };
@@ -278,7 +279,8 @@ export function mayRunUnheard(
 ): Reason | undefined {
   for (const holder of holders) {
     const heard = heardElsewhere(holder, world);
-    if (heard !== undefined && !hasStopped(holder)) return joined(`${heard.text}: it may run there`, heard);
+    if (heard !== undefined && !hasStopped(holder))
+      return joined(`${heard.text}, so it may run there`, heard);
   }
   return undefined;
 }

@@ -290,7 +290,7 @@ export class GroupClaim {
     const failure = this.runner.startFailure;
     if (failure !== undefined && this.failedAtMs === undefined) {
       this.failedAtMs = nowMs;
-      this.failureReason = `${failure.resource}: ${failure.reason}`;
+      this.failureReason = `${failure.resource} failed to start (${failure.reason})`;
       return true;
     }
     if (failure === undefined || (isStarted && !this.runner.isPaused())) this.forgetFailure();
@@ -368,6 +368,7 @@ export class GroupClaim {
       ...(reason === undefined ? {} : { reason }),
       ...(this.obstacle !== undefined && { obstacle: this.obstacle.reason }),
       ...(this.runner.servesUnstarted() && { answers: true }),
+      ...(this.runner.isPaused() && { paused: true }),
       ...(warm !== undefined && { warm: warm.state }),
     };
   }

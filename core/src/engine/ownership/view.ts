@@ -13,7 +13,6 @@ import { isLive } from "../nodes.js";
 import { because, inRetrospect, joined, type Reason } from "../reason.js";
 import { type NodeReport, sameClaim } from "./claim-report.js";
 import type { GroupClaim } from "./group-claim.js";
-import { preparing } from "./planned-change.js";
 import { isAlone, type Peer, reportOn, type World } from "./world.js";
 
 type Reports = ReadonlyMap<string, NodeReport>;
@@ -44,7 +43,7 @@ export function viewOf(
     ? world.standing.why
     : waiting === undefined
       ? calm
-      : `${waiting.spec.key}: ${waiting.waiting?.text}`;
+      : `${waiting.spec.key} waits, because ${waiting.waiting?.text}`;
   const deaf = world.peers.filter((peer) => isLive(peer) && (peer.deafFromMs ?? Infinity) <= world.nowMs);
   const views = groups.map((group) => groupView(group, reports, world));
   const handovers = groups.flatMap((group, at) =>
@@ -90,8 +89,8 @@ function firstUnrest(
     const { key } = group.spec;
     const here = group.state();
     const next = group.invites() ?? invitedBy(world.peers, key);
-    if (next !== undefined) return `${key}: ${preparing(next).text}`;
-    if (group.conflict !== undefined) return `${key}: two nodes run it, and one of them is about to stop it`;
+    if (next !== undefined) return `${key} is about to move to ${next}`;
+    if (group.conflict !== undefined) return `two nodes run ${key}, and one of them is about to stop it`;
     // Maintenance keeps a group as it is, so there is nothing to wait for.
     const heldOn = isMaintained(group) ? group.claim.owner : undefined;
     if (moving(here, heldOn === world.self))
@@ -102,7 +101,7 @@ function firstUnrest(
       if (moving(reported.state, heldOn === peer.name))
         return `${key} is ${reported.state} on ${peer.name}${noted(reported.reason)}`;
       if (!isAlone(peer) && !sameClaim(reported.claim, group.claim))
-        return `${key}: ${peer.name} has not confirmed the new owner yet`;
+        return `${peer.name} has not confirmed the new owner of ${key} yet`;
     }
     const { owner = "" } = group.claim;
     const runs = stateOn(group.claim.owner, group, reports, world);
@@ -134,7 +133,7 @@ function invitedBy(peers: readonly Peer[], key: string): string | undefined {
 }
 
 function noted(reason: string | undefined): string {
-  return reason === undefined ? "" : `: ${reason}`;
+  return reason === undefined ? "" : `, because ${reason}`;
 }
 
 function moving(state: RunState, isHeld: boolean): boolean {
@@ -170,6 +169,8 @@ function groupView(group: GroupClaim, reports: Reports, world: World): GroupView
       ? group.runner.servesUnstarted()
       : reports.get(node)?.groups.get(key)?.answers === true;
   const servedBy = state === "started" ? undefined : world.order.find(serves);
+  const isPaused =
+    owner === world.self ? group.runner.isPaused() : reports.get(owner ?? "")?.groups.get(key)?.paused;
   return {
     key,
     home: group.spec.home,
@@ -183,6 +184,7 @@ function groupView(group: GroupClaim, reports: Reports, world: World): GroupView
     ...(failures.length === 0 ? {} : { failures }),
     ...(obstacles.length > 0 && { obstacles }),
     ...(servedBy !== undefined && { servedBy }),
+    ...(isPaused === true && { paused: true }),
     ...(warmStandby !== undefined && { warmStandby }),
   };
 }
@@ -215,7 +217,7 @@ function whyOf(group: GroupClaim, owner: string | undefined, reports: Reports, w
   const { waiting: waits, failureReason } = group;
   if (note !== undefined)
     return joined(
-      waits === undefined ? note : `${note}; ${waits.text}`,
+      waits === undefined ? note : `${note}, and ${waits.text}`,
       because("failed", [owner], note),
       waits,
     );
@@ -223,9 +225,10 @@ function whyOf(group: GroupClaim, owner: string | undefined, reports: Reports, w
   const isElsewhere = owner !== undefined && owner !== world.self;
   const waiting = isElsewhere && !world.active ? undefined : waits;
   if (waiting !== undefined && failureReason !== undefined)
-    return joined(`${waiting.text} (${failureReason})`, waiting);
+    return joined(`${waiting.text}, because ${failureReason}`, waiting);
   if (waiting !== undefined) return waiting;
-  if (failureReason !== undefined) return because("failed", [world.self], failureReason);
+  if (failureReason !== undefined)
+    return because("failed", [world.self], `on ${world.self}, ${failureReason}`);
   // The last view of a node that leaves names the new owner, which has not started the group yet.
   const next = group.claim.owner;
   if (world.leaving && owner === undefined && next !== undefined && next !== world.self)

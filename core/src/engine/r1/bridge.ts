@@ -216,7 +216,7 @@ export class R1Bridge implements Protocol {
         kind: "group.reported",
         key,
         state: "failed",
-        reason: `${failure.resource}: ${failure.reason}`,
+        reason: `${failure.resource} failed to start (${failure.reason})`,
       };
     }
     if (pending.wish === "run" && state === "started")

@@ -217,7 +217,7 @@ export class ByConsensus {
       const witness = replica.witnesses.lastSeen(name);
       const node =
         name === around.self ? { isFailing, report: replica.saved } : around.peers.get(name)?.status;
-      if (witness?.failure !== undefined) return `${name}: ${witness.failure.failure}`;
+      if (witness?.failure !== undefined) return `${name} fails (${witness.failure.failure})`;
       if (node?.isFailing === true) return `${name} cannot write to its state directory`;
       const { report } = witness ?? node ?? {};
       if (report === undefined) return `${name} is unreachable`;
@@ -266,7 +266,7 @@ export class ByConsensus {
     const witness = this.replica.witnesses.all.find(({ report }) => report === undefined);
     return (
       witness &&
-      `consensus begins when ${witness.name} keeps the record: ${witness.failure?.failure ?? "it has not answered yet"}`
+      `consensus begins when ${witness.name} keeps the cluster state (${witness.failure?.failure ?? "it has not answered yet"})`
     );
   }
 

@@ -2,7 +2,6 @@
 // them by themselves: by-consensus.ts where there is a majority, by-merging.ts elsewhere. docs/record.md states what each guarantees.
 import { eventEffect } from "../../events/index.js";
 import {
-  advised,
   type AgreementView,
   type ClusterRecord,
   type Message,
@@ -17,6 +16,7 @@ import { newVoter } from "../consensus/rules.js";
 import type { WitnessAnswer } from "../consensus/witnesses.js";
 import { RECORD_LIMITS } from "../limits.js";
 import { attempt, ifValid } from "../read-json.js";
+import { allOf } from "../reason.js";
 import { ByConsensus } from "./by-consensus.js";
 import { ByMerging, WRITTEN_LATER } from "./by-merging.js";
 import { membersIn } from "./change-record.js";
@@ -392,7 +392,7 @@ export class RecordKeeper {
       ...(this.around.situation.awaitsFence ? ["a node waits to be fenced"] : []),
       ...Object.values(this.roll().troubles).flatMap((trouble) => trouble ?? []),
       ...consensus.replica.witnesses.all.flatMap(({ name, failure }) =>
-        failure ? `${name}: ${failure.failure}` : [],
+        failure ? `${name} fails (${failure.failure})` : [],
       ),
     ];
     const lack = consensus.hasBegun()
@@ -402,15 +402,7 @@ export class RecordKeeper {
       writer === undefined
         ? lack
         : `${writer} writes the cluster state, and the change was not confirmed in time`;
-    return `${what} (${[...new Set(troubles)].join(", ") || "see `systole status`"})`;
-  }
-
-  /** A forced deletion needs no majority, if it names all members that are unreachable. */
-  private wayOut(): string {
-    const { around, copy } = this;
-    const missing = around.lacking(around.members(copy.current));
-    if (missing.length === 0) return "repair these voters; a witness may be installed again with its secret";
-    return `bring a missing voter back, or make sure that ${missing.join(" and ")} will stay off, and run ${advised`systole node delete ${missing} --force`}`;
+    return troubles.length === 0 ? what : `${what}, because ${allOf(troubles)}`;
   }
 
   private problem(): string | undefined {
@@ -418,14 +410,14 @@ export class RecordKeeper {
     // A node without a quorum says so already.
     if (around.situation.isApart) return undefined;
     if (nowMs >= this.stalledAtMs && consensus.mustCatchUp())
-      return `this node may have missed changes of the cluster state, so it starts no ${consensus.hasForgetfulWitnesses() ? "exclusive " : ""}group: ${this.whyNot()}; ${this.wayOut()}`;
+      return `${this.whyNot()}, so this node may have missed changes and starts no ${consensus.hasForgetfulWitnesses() ? "exclusive " : ""}group`;
     if (nowMs >= this.stalledAtMs && consensus.hasBegun())
-      return `no setting can be changed: ${this.whyNot()}; ${this.wayOut()}`;
+      return `${this.whyNot()}, so no setting can be changed`;
     const witness = consensus.replica.witnesses.all.find(
       ({ name, failure }) => failure !== undefined && consensus.view().voters.includes(name),
     );
     if (witness === undefined || consensus.supports !== around.self) return undefined;
-    return `${witness.name} does not take the cluster state: ${witness.failure?.failure}`;
+    return `${witness.name} does not take the cluster state (${witness.failure?.failure})`;
   }
 }
 

@@ -92,7 +92,7 @@ export class ConfirmedWrites {
       standing.take === "no" &&
       peers.some(({ state }) => state === "dead") &&
       membersIn(change) === undefined;
-    const noQuorum = `this node has no quorum: ${standing.why}`;
+    const noQuorum = `this node has no quorum (${standing.why})`;
     if (isOutvoted) keeper.giveUp(write.ticket, noQuorum);
     const outcome = write.stamp === undefined ? keeper.outcome(write.ticket) : undefined;
     if (outcome?.ok === false) return outcome;

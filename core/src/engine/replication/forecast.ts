@@ -120,7 +120,7 @@ function whyNotGoingOn(
   whyNoRecord: string | undefined,
 ): string | undefined {
   const { name, report } = primary;
-  if (report.outage !== undefined) return `${name} acknowledges no write: ${report.outage}`;
+  if (report.outage !== undefined) return `${name} acknowledges no write, because ${report.outage}`;
   const staying = heardPeers(copies).flatMap((peer) => (peer.report.isLeaving ? [] : nameOf(peer)));
   const confirming = staying.filter((one) => report.confirmers?.nodes.includes(one));
   if (implies(confirmersAmong(confirming, copies.peers.length), syncSet)) return undefined;
@@ -129,7 +129,7 @@ function whyNotGoingOn(
     whyNoRecord ??
     whyNoElection(candidacyOf(primary, copies, report)) ??
     (report.cannotSave === true && !hasHelp ? `it ${CANNOT_SAVE}` : undefined);
-  return why && `${name} could not record that it goes on with fewer standbys: ${why}`;
+  return why && `${name} could not record that it goes on with fewer standbys, because ${why}`;
 }
 
 /** The two usual reasons, in plainer words than the election has. */

@@ -127,7 +127,7 @@ export class Replica {
     if (copy.receivedUpTo !== undefined && memory.source === undefined) memory.detachedFor = note.ballot;
     if (!hasEnded) return undefined;
     const reason = copy.reason ?? "it is not running any more";
-    this.failures.note("start", `its server has ended: ${reason}`, nowMs);
+    this.failures.note("start", `its server has ended (${reason})`, nowMs);
     return reason;
   }
 
@@ -281,7 +281,7 @@ export class Replica {
     const [waits, failure] = [this.unconfirmed.reason(nowMs), this.failures.reason(nowMs)];
     const outage =
       this.stall.reason(nowMs) ??
-      (waits && failure ? `${waits}, and it cannot go on alone: ${failure}` : waits);
+      (waits && failure ? `${waits}, and it cannot go on alone (${failure})` : waits);
     return {
       state: "primary",
       why: undefined,

@@ -68,7 +68,7 @@ export function whyThere(allotted: Allotted, slot: Slot, situation: Situation): 
   const notThere =
     whyNotOn(left.node, allotted, situation) ??
     because("placement", [left.node], `its score on ${left.node} is lower`);
-  return joined(`${notThere.text}; ${best.text}`, notThere, best);
+  return joined(`${notThere.text}, and ${best.text}`, notThere, best);
 }
 
 function whyOneOf({ group, scores }: Allotted, { node }: Slot): Reason {

@@ -102,12 +102,12 @@ function whyNotPromoted(
     .flatMap(({ names: [, follower] }) => situation.obstaclesOf(follower))
     .find((one) => one.node === node);
   if (obstacle !== undefined)
-    return `that node cannot serve a group that runs with the promoted instance: ${obstacle.reason}`;
+    return `that node cannot serve a group that runs with the promoted instance (${obstacle.reason})`;
   const score =
     situation.state.promotion.find((one) => one.group === group.name && one.node === node)?.score ?? -1;
   return score < 0
     ? `its agent does not allow a promotion there, for example because the instance is not up to date`
-    : `a group that runs with the promoted instance cannot run there, or was moved to another node; \`systole status\` lists moves and bans`;
+    : `a group that runs with the promoted instance cannot run there, or was moved to another node`;
 }
 
 function instancesOf(allotted: Allotted, blocked: Blocked, situation: Situation): readonly PlacedInstance[] {

@@ -45,5 +45,5 @@ export class FailedStops {
 
 export function stuckText(member: Member): string {
   const reason = member.reason ?? "unknown reason";
-  return `${member.name} cannot be stopped: ${reason}; no other node may start the group: stop it by hand, or reset this node`;
+  return `${member.name} cannot be stopped (${reason}), so no other node may start the group until you stop it by hand or reset its node`;
 }

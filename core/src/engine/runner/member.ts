@@ -19,8 +19,7 @@ export interface StartFailure {
   readonly reason: string;
 }
 
-export const UNMONITORED =
-  "it was started, and its status has never reported it as running: it is not monitored until it does";
+export const UNMONITORED = "it was started, and is not monitored until its status has reported it as running";
 
 export class Member {
   name: string;

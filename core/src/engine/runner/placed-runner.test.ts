@@ -114,7 +114,9 @@ describe("a failed promotion", () => {
       "promote base",
       "demote base",
     ]);
-    expect(group.runner.note()).toBe("base cannot be promoted: broken; the next attempt comes after 1 s");
+    expect(group.runner.note()).toBe(
+      "base cannot be promoted (broken), and the next attempt comes after 1 s",
+    );
     expect(group.runner.resources().at(-1)).toMatchObject({ state: "started", failures: 2 });
     group.troubles.clear();
     expect(group.pass(999)).toEqual([]);

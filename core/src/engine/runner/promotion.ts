@@ -227,7 +227,7 @@ export class Promotion {
     if (cancelled) return;
     const reason = result.ok ? "its agent says that it is not promoted now" : result.reason;
     const failures = member.failures.note(nowMs);
-    this.hold(member, `${member.name} cannot be promoted: ${reason}`, nowMs);
+    this.hold(member, `${member.name} cannot be promoted (${reason})`, nowMs);
     this.init.event("resource.promote-failed", member, { reason, failures });
   }
 
@@ -268,7 +268,7 @@ export class Promotion {
   private hold({ failures }: Member, trouble: string, nowMs: number): void {
     const holdDownMs = failures.holdDownMs();
     const next = holdDownMs === 0 ? "at once" : `after ${holdDownMs / 1000} s`;
-    this.held = { text: `${trouble}; the next attempt comes ${next}`, untilMs: nowMs + holdDownMs };
+    this.held = { text: `${trouble}, and the next attempt comes ${next}`, untilMs: nowMs + holdDownMs };
   }
 }
 

@@ -217,7 +217,7 @@ export class Recovery {
   /** Why the group should move to another node, as a sentence. */
   reasonToMove(): string | undefined {
     if (this.trouble?.away !== true) return undefined;
-    return `${failureText(this.trouble.member, this.trouble.reason)} on this node`;
+    return failureText(this.trouble.member, this.trouble.reason, " on this node");
   }
 
   wantsFence(): boolean {
@@ -234,9 +234,8 @@ export class Recovery {
     if (this.givenUp !== undefined) return this.givenUp;
     if (this.trouble === undefined) return pauseText(this.members.find((one) => one.isPaused()));
     const { member, reason, holdDownMs } = this.trouble;
-    const next =
-      holdDownMs === 0 ? "it is restarted here" : `it waits ${holdDownMs / 1000} s before it is restarted`;
-    return `${failureText(member, reason)}; ${next}`;
+    const next = holdDownMs === 0 ? "is being restarted" : `is restarted after ${holdDownMs / 1000} s`;
+    return `${failureText(member, reason)}, and ${next}`;
   }
 
   private stopFrom(index: number, isMeant: (member: Member) => boolean = () => true): void {
@@ -260,16 +259,14 @@ export class Recovery {
 }
 
 function pauseText(member: Member | undefined): string | undefined {
-  return member && `${member.name} waits, because ${member.doubt?.reason}`;
+  return member && `${member.name} is paused (${member.doubt?.reason})`;
 }
 
-function failureText(member: Member, reason: string): string {
+function failureText(member: Member, reason: string, where = ""): string {
   const times = member.failures.count();
-  return times > 1
-    ? `${member.name} failed ${times} times, last: ${reason}`
-    : `${member.name} failed: ${reason}`;
+  return `${member.name} failed${times > 1 ? ` ${times} times` : ""}${where} (${reason})`;
 }
 
 function givenUpText(member: Member, reason: string): string {
-  return `${failureText(member, reason)}; its on-fail is stop, so it stays down until \`systole cleanup\` or \`systole takeover\``;
+  return `${failureText(member, reason)}, and stays down because it has \`on-fail: stop\``;
 }

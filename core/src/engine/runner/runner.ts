@@ -539,7 +539,7 @@ export class Runner {
     if (cancelled) return;
     if (starts) return this.startFailed(member, result, nowMs);
     if (this.kind.isStateless === true && !member.isAddress)
-      this.giveUp(member, `it cannot be stopped: ${result.reason}`, nowMs);
+      this.giveUp(member, `it cannot be stopped, because ${result.reason}`, nowMs);
     const retryInMs = this.failedStops.failed(member, result);
     if (retryInMs !== undefined) this.retryAtMs = nowMs + retryInMs;
   }
@@ -548,7 +548,7 @@ export class Runner {
     member.failedStart = kind;
     // Its failure must not stop the rest of the group.
     if (this.trials.has(member))
-      return this.recovery.monitorFailed(member, `it does not start: ${reason}`, nowMs);
+      return this.recovery.monitorFailed(member, `it does not start, because ${reason}`, nowMs);
     const failures = member.failures.note(nowMs);
     this.startFailure = { resource: member.name, kind, reason };
     this.event("resource.start-failed", member, { kind, reason, failures });

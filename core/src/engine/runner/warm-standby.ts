@@ -85,7 +85,7 @@ export class WarmStandby {
   ended({ member, step, cancelled }: Operation, result: OperationResult, nowMs: number): void {
     if (step === "warm") member.isKeptWarm = result.ok && result.idle === true;
     if (cancelled) return;
-    const reason = `${member.name}: ${result.reason}`;
+    const reason = `${member.name} failed (${result.reason})`;
     if (!result.ok && (step === "warm" || reason !== this.outcome?.reason))
       this.event("resource.warm-failed", member, { reason: result.reason });
     if (step === "warm") return;

@@ -141,7 +141,7 @@ export class ScoredDirector implements Director {
     const gone = owner === world.self ? undefined : ownerGone(group, world);
     const isTaken = gone !== undefined && spec.copyOf === undefined;
     if (isTaken && assigned.owner === undefined)
-      return { waiting: joined(`${gone.text}; ${why.text}`, gone, why) };
+      return { waiting: joined(`${gone.text}, and ${why.text}`, gone, why) };
     const unready = gone === undefined ? this.notLookedYet(group.key, assigned.owner, world) : undefined;
     if (unready !== undefined) return unready;
     const reason = isTaken ? reasonAfterTakeover(owner, gone, why) : why;
@@ -157,7 +157,7 @@ export class ScoredDirector implements Director {
     const [failure] = [promotedBy(key) ?? "", ...leaders].flatMap(
       (one) => this.init.elections.failureOf(one) ?? [],
     );
-    return failure === undefined ? why : { ...failure, text: `${failure.text}; ${why.text}` };
+    return failure === undefined ? why : { ...failure, text: `${failure.text}, and ${why.text}` };
   }
 
   private isHeld(key: string, { owner }: Assigned, world: World): boolean {
@@ -295,12 +295,12 @@ export class ScoredDirector implements Director {
     const gone = ownerGone(group, world);
     if (gone === undefined) return undefined;
     if (this.lacksRecordFor(group, world))
-      return { waiting: joined(`${gone.text}; ${LACKS_RECORD.text}`, gone) };
+      return { waiting: joined(`${gone.text}, and ${LACKS_RECORD.text}`, gone) };
     const who = this.coordinator;
     if (owner === undefined && who !== undefined && this.find(group.key)?.spec.copyOf !== undefined)
-      return { waiting: because("placement", [], `${who} decides, and has placed no instance there`) };
-    const next = who === undefined ? world.standing.why : `${who} decides`;
-    return { waiting: joined(`${gone.text}; ${next}`, gone) };
+      return { waiting: because("placement", [], `the coordinator ${who} has placed no instance there`) };
+    const next = who === undefined ? world.standing.why : `${who} is choosing the next node`;
+    return { waiting: joined(`${gone.text}, and ${next}`, gone) };
   }
 
   private decide(order: Order, placement: SlicedPlacement): Decided | undefined {
@@ -449,7 +449,7 @@ export class ScoredDirector implements Director {
 function reasonAfterTakeover(owner: string | undefined, gone: Reason, why: Reason): Reason {
   if (owner === undefined || why.about[0] === owner) return why;
   if (gone.cause === "failed" && why.cause === "failed" && why.about.includes(owner)) return why;
-  return joined(`${gone.text}; ${why.text}`, gone, why);
+  return joined(`${gone.text}, and ${why.text}`, gone, why);
 }
 
 /** The peer is heard but has not reported its groups yet. No group can start anywhere before it does, so a decision can wait. */

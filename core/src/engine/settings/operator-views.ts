@@ -25,6 +25,10 @@ export function withOperatorSettings(
     const { promotable: _, ...neverPromoted } = view;
     if (disabledBy?.has(promotionOf(name)) === true) return neverPromoted;
     if (!bans.some(({ group, node }) => group === view.copyOf && node === view.home)) return view;
-    return { ...view, promotionBanned: true, why: `${view.why}; an operator has banned its promotion there` };
+    return {
+      ...view,
+      promotionBanned: true,
+      why: `${view.why}, and an operator has banned its promotion there`,
+    };
   });
 }

@@ -163,9 +163,9 @@ export class RecordRequests {
     wanted.failsAtMs = outcome && (wanted.failsAtMs ?? nowMs + FAILED_AFTER_MS);
     if (nowMs < (wanted.failsAtMs ?? Infinity) && !isLate) return undefined;
     if (move !== undefined && outcome !== undefined) return this.close(wanted, move, outcome, isLate, nowMs);
-    const why = outcome?.reason ?? seen?.why ?? "not no change is under way";
+    const why = outcome?.reason ?? seen?.why ?? "not all nodes have confirmed it";
     const inTime = outcome === undefined ? " in time" : "";
-    const reason = `it is recorded, and was not carried out${inTime}: ${why}; it is carried out as soon as possible${howToRevoke(change)}`;
+    const reason = `the change is stored, but was not carried out${inTime} (${why}). It takes effect as soon as possible${howToRevoke(change)}`;
     return { ok: false, reason, mayStillHappen: true };
   }
 
@@ -199,7 +199,7 @@ export class RecordRequests {
     const wishes = this.wishesOf(group);
     const left = wishes.find((one) => one.kind === "move" && one.node === node);
     const clear = advised`systole clear ${group}`;
-    if (!ok && left === undefined) return { ok, reason: `the move was called off: ${reason}` };
+    if (!ok && left === undefined) return { ok, reason: `the move was called off, because ${reason}` };
     if (!ok)
       return {
         ok,

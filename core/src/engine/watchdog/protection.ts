@@ -50,5 +50,5 @@ export function watchdogObstacles(
 }
 
 function notArmed(reason: string): string {
-  return `the watchdog is not armed: ${reason}`;
+  return `the watchdog is not armed (${reason})`;
 }

@@ -85,8 +85,8 @@ function agreementLines({ node, confirmed, reason, agreement, record }: RecordRe
   const { by, why, voters = [], leader = "none", problem } = agreement ?? {};
   const confirmers = by === "consensus" ? "a majority of the voters" : `the nodes that ${node} reaches`;
   const facts = {
-    Version: `${record.version}, ${confirmed ? `confirmed by ${confirmers}` : `not confirmed: ${reason}`}`,
-    Agreement: by && `by ${by}${why === undefined ? "" : `: ${why}`}`,
+    Version: `${record.version}, ${confirmed ? `confirmed by ${confirmers}` : `not confirmed (${reason})`}`,
+    Agreement: by && `by ${by}${why === undefined ? "" : ` (${why})`}`,
     Voters: voters.join(", "),
     Leader: leader,
     Members: Object.keys(record.members ?? {}).join(", "),

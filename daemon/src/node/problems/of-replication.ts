@@ -5,7 +5,7 @@ const ONE_LESS = "One replica less can take over.";
 export const REPLICATION_PROBLEMS = {
   "no-primary": {
     text: "{group} has no primary[, so {boundAre} down too].",
-    why: "Reason: {why}.",
+    why: "Reason: {why}[ ({positions})].",
     matters: "Nothing can be written.",
     advice: "Mend that, or run `systole promote {group} NODE`, which first shows what may be lost.",
     level: "outage",

@@ -93,11 +93,7 @@ describe("a group that no node serves", () => {
   });
 
   it("does not count as moving while it waits for a package manager, and can be moved", () => {
-    const resources = [
-      { name: GROUP, agent: "ipaddr", state: "started" },
-      { name: "nginx", agent: "nginx", state: "stopped", reason: "the package manager is at work" },
-    ] as const;
-    const [alert] = said(down({ owner: "master", state: "starting", resources }, { stable: false }));
+    const [alert] = said(down({ owner: "master", state: "starting", paused: true }, { stable: false }));
     expect(alert).toMatchObject({ name: "group-unserved", advice: expect.stringContaining("systole move") });
   });
 

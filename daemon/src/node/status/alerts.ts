@@ -3,11 +3,11 @@ import { groupBy } from "../../kit/group-by.js";
 import { EXIT_CODES } from "../../kit/exit-codes.js";
 import { declarationOf, isProblem, newAlert } from "../problems/problems.js";
 import { namesAre, namesText, riskSentences, risksIn } from "./forecast.js";
-import { replicationBehind, replicationOf } from "./replication.js";
+import { positionsOf, replicationBehind, replicationOf } from "./replication.js";
 import { replicationAlerts } from "./replication-alerts.js";
 import type { Alert, StatusDocument } from "./status-schema.js";
 import { isUnreachable, votedElsewhere } from "./summary.js";
-import { adviceOf, isPaused, offlineMembers, type Remedy, remedyFor, wayToQuorum } from "./remedies.js";
+import { adviceOf, offlineMembers, type Remedy, remedyFor, wayToQuorum } from "./remedies.js";
 
 /** The alerts in a document of any version; the first daemons sent none. */
 export function alertsIn(status: StatusDocument): Alert[] {
@@ -255,9 +255,8 @@ function outageOf(key: string, copies: readonly Group[], status: Situation): Out
   // A group that failed may try to start for ever, so it does not count as moving.
   const isBlocked =
     failed ||
-    copies.some(isPaused) ||
     status.isolation?.serves === false ||
-    copies.some(({ cause }) => cause === "fencing");
+    copies.some(({ cause, paused }) => cause === "fencing" || paused === true);
   const isMoving = isServed || (!stable && !isBlocked && unservedMsOf(copies) < MOVE_MS);
   const unseen = isLeftAlone || isMoving ? undefined : copies.find((one) => mayRunUnheard(one, status));
   if (unseen !== undefined) return { kind: "unseen", why: unseen.why, isServed };
@@ -307,7 +306,9 @@ function groupAlert(
     const bound = keys.filter((key) => key !== lacksPrimary);
     const boundAre = bound.length > 0 ? namesAre(bound) : undefined;
     const advice = status.isolation?.serves === false ? wayToQuorum(status) : undefined;
-    return { ...newAlert("no-primary", keys, { group: lacksPrimary, boundAre, why, advice }), forMs };
+    const positions = positionsOf(replicationOf(lacksPrimary, status)?.copies ?? []);
+    const fields = { group: lacksPrimary, boundAre, why, positions, advice };
+    return { ...newAlert("no-primary", keys, fields), forMs };
   }
   const [group = ""] = keys;
   const fields = {

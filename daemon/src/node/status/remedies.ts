@@ -9,12 +9,6 @@ export type Remedy =
   | { readonly kind: "link" | "quorum" | "cleanup" | "clear" }
   | { readonly kind: "fence" | "online" | "start" | "move"; readonly node: string };
 
-/** A resource was stopped for a stated reason, as by a package manager, and the group waits for it on its node. */
-export const isPaused = ({ owner, resources }: Group): boolean =>
-  owner !== null &&
-  resources.some(({ state }) => state === "started") &&
-  resources.some(({ state, reason }) => state === "stopped" && reason !== undefined);
-
 /** What blocks most comes first. Undefined: no command is known to help. */
 export function remedyFor(instances: readonly Group[], hasFailed: boolean, status: Seen): Remedy | undefined {
   const { nodes, isolation, record, fencing = [], health } = status;
@@ -22,7 +16,7 @@ export function remedyFor(instances: readonly Group[], hasFailed: boolean, statu
   if (isolation?.serves === false) return { kind: "quorum" };
   if (fencing[0] !== undefined) return { kind: "fence", node: fencing[0].node };
   if (hasFailed) return { kind: "cleanup" };
-  const paused = instances.find(isPaused);
+  const paused = instances.find((one) => one.paused === true);
   if (paused?.owner) return { kind: "move", node: paused.owner };
   const isOfGroup = (name: string): boolean => instances.some(({ key, copyOf = key }) => copyOf === name);
   const canRun = (name: string): boolean => nodes.some((one) => one.name === name && one.state === "active");

@@ -58,7 +58,7 @@ export function obstacleOn(
 ): string | undefined {
   for (const { key, obstacles } of groups.filter((one) => boundGroups.includes(one.key))) {
     const obstacle = obstacles?.find((one) => one.node === node);
-    if (obstacle !== undefined) return `${node} cannot serve ${key}: ${obstacle.reason}`;
+    if (obstacle !== undefined) return `${node} cannot serve ${key} (${obstacle.reason})`;
   }
   return undefined;
 }
@@ -123,6 +123,12 @@ export function positionText({ timeline, position }: Copy): string | undefined {
   if (timeline === undefined || position === undefined) return undefined;
   const parts = [Math.floor(position / 2 ** 32), position % 2 ** 32].map((part) => part.toString(16));
   return `timeline ${timeline}, WAL ${parts.join("/").toUpperCase()}`;
+}
+
+/** An operator chooses the next primary by these. Undefined: no replica knows its position. */
+export function positionsOf(copies: readonly Copy[]): string | undefined {
+  const known = copies.filter((copy) => positionText(copy) !== undefined);
+  return known.map((copy) => `${copy.node} is at ${positionText(copy)}`).join("; ") || undefined;
 }
 
 /** Why a standby without `mayLead` cannot be promoted. */

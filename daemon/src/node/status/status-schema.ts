@@ -53,6 +53,7 @@ const Group = v.object({
     "the node that has the group, as far as this node knows; null: no node",
   ),
   state: RunState,
+  paused: optional(v.boolean(), "true: it waits for a service that a package manager or systemd has stopped"),
   servedBy: optional(
     v.string(),
     "the node that serves it although it is not `started`, as during a switchover",

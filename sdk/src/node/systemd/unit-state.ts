@@ -121,8 +121,9 @@ export function resultOf(units: UnitWithParts): Extract<OperationResult, { ok: t
 export function stateText(unit: Unit): string {
   const { Id, ActiveState, SubState, Result } = unit;
   if (isAboutToStart(unit)) return `systemd is about to start ${Id}`;
-
-  return `${Id} is ${ActiveState} (${SubState}${Result === "" ? "" : `, ${Result}`})`;
+  return ActiveState === "failed" || SubState.startsWith("auto-restart")
+    ? `${Id} has failed with the result "${Result}"`
+    : `${Id} is ${ActiveState}`;
 }
 
 const SPAN_UNITS_MS: Readonly<Record<string, number>> = { us: 0, ms: 1, s: 1000, min: 60_000, h: 3_600_000 };

@@ -23,7 +23,7 @@ const SHAPES = {
   "half-cut": "NODE NODE: frames of the first node no longer reach the second",
   isolate: "NODE",
   mend: "",
-  impairment: "fair | loss 30%, duplicates 10%, corruption 5%, replays 20%, late 10% by 200ms",
+  impairment: "none | loss 30%, duplicates 10%, corruption 5%, replays 20%, late 10% by 200ms",
   kill: "NODE",
   "power-off": "NODE",
   start: "NODE",

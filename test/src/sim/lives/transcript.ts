@@ -222,7 +222,7 @@ function statusLines(cluster: SimulatedCluster): readonly string[] {
   const nodes = cluster.names.map((name) => nodeRow(cluster, name, cluster.nodes.get(name)));
   const groups = cluster.plan.groups.map(({ key, home }) => groupRow(cluster, key, home));
   return [
-    ...columns([["node", "daemon", "hears", "runs", "reports"], ...nodes]),
+    ...columns([["node", "daemon", "reaches", "runs", "reports"], ...nodes]),
     ...columns([["group", "home", "owner", "why"], ...groups]),
   ];
 }

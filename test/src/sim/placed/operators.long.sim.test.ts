@@ -39,7 +39,7 @@ describe("requests of operators in a cluster with placement rules", () => {
     expect(why()).toContain("alpha is in standby");
     cluster.stop("bravo");
     cluster.until(() => !cluster.node("bravo").alive && cluster.stable(), 8000, "bravo has left");
-    expect(why()).toContain("bravo was stopping");
+    expect(why()).toBe("it came here when bravo was out of service");
   });
 
   it("standby: lasts when every node restarts", () => {
