@@ -15,6 +15,7 @@ import { askCosts, commitsAtStake, warnOf } from "../../node/peers/ask-forecast.
 import { askNode, askNodes } from "../../node/peers/ask-nodes.js";
 import { inSteps } from "../../node/peers/every-node.js";
 import { withMajority } from "../../node/reconfigure/quorum-edits.js";
+import { offlineMembers } from "../../node/status/remedies.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRequestApply } from "../apply/index.js";
 import type { Invited, NodesQuestion } from "./nodes-service.js";
@@ -97,15 +98,12 @@ export function invite(machine: Machine, options: InviteOptions, terminal: Termi
     const tokens = await givenTokens(machine, options, terminal);
     const added = await addMajority(machine, options.runDir, terminal);
     const invited = await invitation(machine, options, tokens);
-    const dead = (await statusOf(machine, options.runDir)).nodes.filter(
-      ({ kind, state }) => kind !== "ping" && state === "dead",
-    );
+    const offline = offlineMembers((await statusOf(machine, options.runDir)).nodes);
     const sentences = [
       ...(added ? ["The cluster had no quorum; it has a majority now."] : []),
       await askOwnDaemon<string>(machine, options.runDir, { ask: "quorum" }),
-      ...dead.map(
-        ({ name }) =>
-          `No further node can join while ${name} is offline; start it, or restore the connection.`,
+      ...offline.map(
+        (name) => `No further node can join while ${name} is offline; start it, or restore the connection.`,
       ),
     ];
     return { changed: added || invited.changed, sentences, invitation: invited };

@@ -3,7 +3,6 @@
 import { isSameData } from "@systole/core";
 import { errorText } from "@systole/core/errors";
 import type { RecordConflict } from "@systole/core/ports";
-import { randomUuid } from "../../kit/random.js";
 import { background, pause, unlessAborted, waitFor } from "../../kit/time.js";
 import { livingNodes } from "../peers/living-peers.js";
 import { type Facts, Report, decide, sideToKeep } from "./decide.js";
@@ -13,6 +12,7 @@ import {
   type SharedState,
   decodeState,
   isChanging,
+  newRevision,
   recordedIn,
   writeState,
   type Revision,
@@ -156,8 +156,7 @@ export class Coordinator {
     const { current: kept, candidate } = recorded.state;
     const both = (await import("./both-sides.js")).withBothChanges(base, kept, other);
     if (both === undefined || candidate !== undefined) return undefined;
-    const id = randomUuid(machine.system);
-    const revision = { ...both, id, parent: kept.id, by: { id: id.slice(0, 8), node: model().self } };
+    const revision = newRevision(machine, { ...both, parent: kept.id }, model().self);
     const { change } = await configuration.check(revision, undefined);
     if (change === undefined || change.blockers.length > 0) return undefined;
     await writeState(handle, { current: revision }, recorded, signal);

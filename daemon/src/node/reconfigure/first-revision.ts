@@ -3,14 +3,13 @@
 import { join } from "node:path";
 import { isSameData } from "@systole/core";
 import type { Installation } from "../../kit/machine.js";
-import { randomUuid } from "../../kit/random.js";
 import { overrideIn } from "../config/systole-yaml/own-settings.js";
 import type { Settings } from "../config/systole-yaml/plain-settings.js";
 import { settingsOf } from "../config/systole-yaml/reader.js";
 import type { SettingChange } from "./change-log.js";
 import { SettingsDraft } from "./edit-settings.js";
 import { Own, ask, whyUnanswered } from "./questions.js";
-import type { Revision } from "./revision.js";
+import { newRevision, type Revision } from "./revision.js";
 import type { Digests } from "./secret-files.js";
 import type { SharedContext } from "./shared-context.js";
 import { differences, startSettingsFor, withChanges } from "./start-settings.js";
@@ -44,9 +43,8 @@ export async function firstRevision(
     const after = overrideFor(machine.installation, { base: base.text, own: text, node }, override);
     return isSameData(before, after) ? [] : { path: ["overrides", listed], after };
   });
-  const id = randomUuid(machine.system);
-  const by = { id: id.slice(0, 8), node: model().self };
-  return { revision: { id, parent: base.id, text: withChanges(base.text, overrides), files, by }, overrides };
+  const content = { parent: base.id, text: withChanges(base.text, overrides), files };
+  return { revision: newRevision(machine, content, model().self), overrides };
 }
 
 /** The content that most nodes have. If each has another, as with client certificates, none is shared. */

@@ -9,10 +9,8 @@ import {
   namesOfMembers,
 } from "@systole/core";
 import type { MemberChange } from "@systole/core/ports";
-import { randomUuid } from "../../kit/random.js";
 import { pauseWhile, timeLimit } from "../../kit/time.js";
 import { type Problem, errorsAmong, sentenceOf } from "../config/problem.js";
-import { newAuthor } from "../control/author.js";
 import type { NodeAnswer } from "../control/call-answers.js";
 import type { ApplyAnswer, ApplyHow } from "../control/cluster-handle.js";
 import { livingNodes, unheardNodes } from "../peers/living-peers.js";
@@ -30,6 +28,7 @@ import {
   type Recorded,
   type Revision,
   applyingText,
+  newRevision,
   recordedIn,
   writeState,
 } from "./revision.js";
@@ -241,14 +240,15 @@ export class Proposer {
     const ofFile = how.members === undefined;
     const common = {
       files: ofFile ? { ...keptFiles(current.files, examined.named), ...examined.files } : current.files,
-      by: { ...(how.author ?? { id: newAuthor(machine).id }), node: model().self },
       source: ofFile ? fingerprintOf(text) : undefined,
       overwrites: how.overwrite,
     };
     const steps: Revision[] = [];
     for (const one of [change.firstStep ?? [], text].flat()) {
       const parent = (steps.at(-1) ?? current).id;
-      steps.push({ ...common, id: randomUuid(machine.system), parent, text: withChanges(one, overrides) });
+      const content = { ...common, parent, text: withChanges(one, overrides) };
+      // Both steps are one change in `systole config history`.
+      steps.push(newRevision(machine, content, model().self, steps[0]?.by ?? how.author));
     }
     return { current, steps };
   }

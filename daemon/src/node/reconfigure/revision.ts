@@ -4,6 +4,9 @@ import { hash } from "node:crypto";
 import type { Answer } from "@systole/core";
 import { type ClusterRecord, type MemberChange, type PolicyView, parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
+import type { Machine } from "../../kit/machine.js";
+import { randomUuid } from "../../kit/random.js";
+import type { Author } from "../control/author.js";
 import type { ClusterHandle } from "../control/cluster-handle.js";
 
 const MARK = "\n#systole-revision ";
@@ -64,6 +67,17 @@ export const SharedState = v.object({
 export type SharedState = v.InferOutput<typeof SharedState>;
 
 export const digestOf = (text: string): string => hash("sha256", text);
+
+/** Gives `content` its id and its origin. Without an `author` the daemon of `node` has made it. */
+export function newRevision(
+  { system }: Pick<Machine, "system">,
+  content: Omit<Revision, "id" | "by">,
+  node: string,
+  author?: Author,
+): Revision {
+  const id = randomUuid(system);
+  return { ...content, id, by: { ...(author ?? { id: id.slice(0, 8) }), node } };
+}
 
 /** The revision with which a change ends. */
 export const goalOf = ({ revision, next }: Candidate): Revision => next ?? revision;
