@@ -1,6 +1,6 @@
 // Calls the API of Hetzner Cloud: reads lists, starts actions and waits until they have ended, and switches servers on and off.
 import { type Clock, CloudError, errorText, pause } from "@systole/sdk";
-import { type Power, type PowerSwitch, Rest } from "@systole/sdk/cloud";
+import { type Power, type PowerSwitch, Rest, RestError } from "@systole/sdk/cloud";
 import * as v from "valibot";
 
 export const API_SETTINGS = {
@@ -42,6 +42,26 @@ const ADVICE: Readonly<Record<string, string>> = {
   token_readonly: "; make an API token with the permission Read & Write",
 };
 
+/** An action has ended with an error. */
+class ActionError extends CloudError {
+  constructor(
+    message: string,
+    readonly code: string,
+  ) {
+    super("unavailable", message);
+  }
+}
+
+function errorIn(body: unknown): NonNullable<Action["error"]> | undefined {
+  return ((body ?? {}) as Partial<Action>).error ?? undefined;
+}
+
+/** The API's code of an error, such as `not_found`. */
+export function codeOf(error: unknown): string | undefined {
+  if (error instanceof RestError) return errorIn(error.body)?.code;
+  return error instanceof ActionError ? error.code : undefined;
+}
+
 export class HetznerApi implements PowerSwitch {
   readonly #rest: Rest;
 
@@ -50,7 +70,7 @@ export class HetznerApi implements PowerSwitch {
       ...init,
       base: init.api,
       refusal: (body) => {
-        const { error } = (body ?? {}) as { error?: { code: string; message: string } };
+        const error = errorIn(body);
         return error && `${error.message} (${error.code})${ADVICE[error.code] ?? ""}`;
       },
     });
@@ -95,13 +115,14 @@ export class HetznerApi implements PowerSwitch {
     }
     if (action.status !== "error") return;
     const { message = "it failed", code = "?" } = action.error ?? {};
-    throw new CloudError("unavailable", `${action.command}: ${message} (${code})`);
+    throw new ActionError(`${action.command}: ${message} (${code})`, code);
   }
 
   /** The API has no trial run, but it refuses an empty update to a token that may only read. */
   async testToken(server: string, signal: AbortSignal): Promise<void> {
     await this.#rest.ask("PUT", `/servers/${server}`, signal, {}).catch((error: unknown) => {
-      if (CloudError.failureOf(error) !== "refused" || /HTTP 40[13]:/.test(errorText(error))) throw error;
+      const isDenied = error instanceof RestError && [401, 403].includes(error.status);
+      if (CloudError.failureOf(error) !== "refused" || isDenied) throw error;
     });
   }
 
@@ -110,7 +131,7 @@ export class HetznerApi implements PowerSwitch {
   }
 
   isNotFound(error: unknown): boolean {
-    return errorText(error).includes("(not_found)");
+    return codeOf(error) === "not_found";
   }
 
   credentials(): Promise<string> {

@@ -1,7 +1,7 @@
 // A floating IP: a public address, or a network of IPv6, which one call moves to another server.
 import { CloudError, errorText } from "@systole/sdk";
 import type { Assignment } from "@systole/sdk/cloud";
-import type { HetznerApi } from "./api.js";
+import { codeOf, type HetznerApi } from "./api.js";
 
 export interface FloatingIpEntry {
   readonly id: number;
@@ -30,7 +30,7 @@ export class FloatingIp implements Assignment {
       this.api.act(`${this.#path}/actions/assign`, signal, { server: Number(server) });
     await assign().catch(async (error: unknown) => {
       // The reference of the API lists this error, without saying when an address cannot be taken from its server.
-      if (!errorText(error).includes("(floating_ip_assigned)")) throw error;
+      if (codeOf(error) !== "floating_ip_assigned") throw error;
       if ((await this.holder(signal)) === server) return;
       await this.release(server, signal);
       await assign().catch((later: unknown) => Promise.reject(new CloudError("unknown", errorText(later))));

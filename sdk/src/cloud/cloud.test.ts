@@ -41,5 +41,6 @@ it.each([
     const rest = new Rest({ base: server.url, token: async () => "t", clock, refusal: () => undefined });
     const error = await rest.ask(method, "/", new AbortController().signal).catch((cause: unknown) => cause);
     expect([CloudError.failureOf(error), calls]).toEqual([failure, attempts]);
+    expect(error).toMatchObject({ status: statuses.at(-1), body: {} });
   },
 );

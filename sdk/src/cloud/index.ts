@@ -3,4 +3,4 @@ export { AssignmentAgent, type AssignmentAgentInit } from "./assignment-agent.js
 export { type Assignment, cloudOf, isInNetwork } from "./assignment.js";
 export { ClusterMachines, listedMachines, type Machines, metadataAt } from "./machines.js";
 export { type Power, PowerDevice, type PowerSwitch } from "./power-device.js";
-export { Rest, type RestInit } from "./rest.js";
+export { Rest, RestError, type RestInit } from "./rest.js";

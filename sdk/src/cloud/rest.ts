@@ -27,26 +27,47 @@ export interface RestInit {
   readonly refusal: (body: unknown) => string | undefined;
 }
 
+/** The provider has answered the last attempt with an error. `body`: the JSON of that answer, if it has any. */
+export class RestError extends CloudError {
+  constructor(
+    failure: CloudFailure,
+    message: string,
+    readonly status: number,
+    readonly body: unknown,
+  ) {
+    super(failure, message);
+  }
+}
+
 type Attempt =
   | { readonly ok: true; readonly answer: unknown }
-  | { readonly ok: false; readonly failure: CloudFailure; readonly reason: string; readonly waitMs?: number };
+  | {
+      readonly ok: false;
+      readonly failure: CloudFailure;
+      readonly reason: string;
+      readonly waitMs?: number;
+      readonly response?: Pick<RestError, "status" | "body">;
+    };
 
 export class Rest {
   constructor(private readonly init: RestInit) {}
 
-  /** Returns the JSON of the answer. Rejects with a `CloudError` that has the provider's message. */
+  /** Returns the JSON of the answer. Rejects with a `CloudError` that has the provider's message, which is a `RestError` if it has answered. */
   async ask<Answer>(method: string, path: string, signal: AbortSignal, body?: object): Promise<Answer> {
     let mayHaveActed = false;
     for (let tries = 1; ; tries += 1) {
       const result = await this.#attempt(method, path, signal, body);
       if (result.ok) return result.answer as Answer;
-      const { failure, reason, waitMs = RETRY_MS * 2 ** (tries - 1) } = result;
+      const { failure, reason, response, waitMs = RETRY_MS * 2 ** (tries - 1) } = result;
       mayHaveActed ||= failure === "unknown" && method !== "GET";
       const isLast = failure === "refused" || tries >= MAX_TRIES;
       if (!isLast) await pause(this.init.clock, Math.min(Math.max(waitMs, RETRY_MS), MAX_WAIT_MS), signal);
       if (!isLast && !signal.aborted) continue;
       const certain = failure === "refused" ? failure : "unavailable";
-      throw new CloudError(mayHaveActed ? "unknown" : certain, `${method} ${path}: ${reason}`);
+      const [kind, message] = [mayHaveActed ? "unknown" : certain, `${method} ${path}: ${reason}`] as const;
+      throw response
+        ? new RestError(kind, message, response.status, response.body)
+        : new CloudError(kind, message);
     }
   }
 
@@ -75,7 +96,13 @@ export class Rest {
       // `ratelimit-reset` is the time at which the whole quota is free again. A call may succeed long before.
       const seconds = Number(response.headers.get("retry-after") ?? Number.NaN);
       const reason = `HTTP ${status}: ${refusal(answer) ?? "no reason given"}`;
-      return { ok: false, failure, reason, ...(Number.isFinite(seconds) && { waitMs: seconds * 1000 }) };
+      return {
+        ok: false,
+        failure,
+        reason,
+        response: { status, body: answer },
+        ...(Number.isFinite(seconds) && { waitMs: seconds * 1000 }),
+      };
     } catch (error) {
       const failure = NOT_CONNECTED.test(errnoOf(error) ?? "") ? "unavailable" : "unknown";
       return { ok: false, failure, reason: `no answer (${errorText(error)})` };
