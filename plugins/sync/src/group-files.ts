@@ -145,7 +145,7 @@ export class GroupFiles {
         (cause === "choice" ? undefined : this.whyNotListening(service, listens));
       if (failure !== undefined)
         throw fileRefusal(
-          `the files of ${self} fail their test, so a failover would serve ${last === undefined ? "the next node's own" : earlierFiles(changes)}: ${failure}`,
+          `its files fail their test, so a failover would serve ${last === undefined ? "the next node's own" : earlierFiles(changes)}: ${failure}`,
         );
       await store.prune();
       const snapshot = await store.save(service, offered);
@@ -176,14 +176,14 @@ export class GroupFiles {
   /** Puts a peer's version in place, unless this node has a newer one. Returns what has changed, for people. */
   take(service: Service, { from, version, replacesEdits, isAsked, fetch }: Offer): Promise<string> {
     return this.inTurn(service, async () => {
-      const { store, self, log } = this.init;
+      const { store, log } = this.init;
       const { group } = service;
       if (version.scope !== scopeDigest(service))
         throw fileRefusal(
-          `the version of ${from} has other \`paths\` or \`exclude\` than ${self}; make \`sync\` the same on all nodes, ${choiceAdvice(group)}`,
+          `the version of ${from} has other \`paths\` or \`exclude\`; make \`sync\` the same on all nodes, ${choiceAdvice(group)}`,
         );
       if (!includes(version, store.record.version))
-        throw fileRefusal(`${self} has changes that ${from} does not have; ${choiceAdvice(group)}`);
+        throw fileRefusal(`it has changes that ${from} does not have; ${choiceAdvice(group)}`);
       await store.add(
         "the list of files",
         version.snapshot,
@@ -198,7 +198,7 @@ export class GroupFiles {
       const lost = await lostBy(store, service, before, wanted);
       const edits = someOf(lost.edits);
       if (edits !== "" && this.isEdited(service, before) && !replacesEdits)
-        throw fileRefusal(`${self} has changes of its own (${edits}); ${choiceAdvice(group)}`);
+        throw fileRefusal(`it has changes of its own (${edits}); ${choiceAdvice(group)}`);
       // Saved first, so that contents which this node has already are not fetched.
       await store.save(service, before);
       await this.fetchContents(await store.missing(files), fetch);
@@ -233,12 +233,12 @@ export class GroupFiles {
   /** Puts a kept version in place on this node. */
   restore(service: Service, number: number): Promise<void> {
     return this.inTurn(service, async () => {
-      const { store, self, log } = this.init;
+      const { store, log } = this.init;
       const { group } = service;
       const kept = store.record.kept.find((one) => one.number === number);
       if (kept === undefined)
         throw fileRefusal(
-          `${self} keeps no version ${number}; ${advised`systole sync ${group} --versions`} lists its versions`,
+          `it keeps no version ${number}; ${advised`systole sync ${group} --versions`} lists its versions`,
         );
       const before = await this.scan(service);
       await this.replace(service, before, await this.filesOf(kept.snapshot, service, before));
@@ -297,13 +297,11 @@ export class GroupFiles {
 
   /** Returns the files on disk. The change is undone unless the caller clears `undo` in the same turn. */
   private async replace(service: Service, before: FileList, after: FileList): Promise<FileList> {
-    const { store, programs, self, log } = this.init;
+    const { store, programs, log } = this.init;
     const changes = changedNames(before, after);
     if (changes === "") return before;
     const failed = (reason: string): Error =>
-      fileRefusal(
-        `the new files fail their test on ${self}, so it would serve ${earlierFiles(changes)}: ${reason}`,
-      );
+      fileRefusal(`the new files fail their test, so it would serve ${earlierFiles(changes)}: ${reason}`);
     const replacement = { scope: service, before, after, contents: store.contents };
     const trial = await programs.trial(service, replacement);
     if (trial.kind === "failed") throw failed(trial.reason);
@@ -366,14 +364,14 @@ export class GroupFiles {
     const restart = failure === undefined ? undefined : this.init.restartsSpare?.();
     this.needsReload = failure !== undefined && restart !== "now";
     if (this.needsReload && restart === undefined)
-      throw fileRefusal(`${this.init.self} has the new files, but its service did not load them: ${failure}`);
+      throw fileRefusal(`it has the new files, but its service did not load them: ${failure}`);
   }
 
   private async expectUnchanged(service: Service, files: FileList): Promise<void> {
     const names = changedNames(files, await this.scan(service));
     if (names !== "")
       throw fileRefusal(
-        `${names} changed on ${this.init.self} during the test; try again, or add files that always change to \`exclude\``,
+        `${names} changed during the test; try again, or add files that always change to \`exclude\``,
       );
   }
 

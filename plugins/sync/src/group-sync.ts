@@ -299,12 +299,11 @@ export class GroupSync {
   /** Throws for changes that may be copied only at an operator's request. */
   private async expectIntended(service: Service, files: FileList): Promise<void> {
     if (!this.files.isEdited(service, files)) return;
-    const { self } = this.init;
     const advice = choiceAdvice(service.group);
     const before = await this.files.versionFiles();
     if (!this.wasInStep && !(await this.isEverywhere(service, [files, this.inherited ?? files])))
       throw fileRefusal(
-        `${changedNames(before, files)} changed on ${self} while it did not serve, and may be out of date; ${advice}`,
+        `${changedNames(before, files)} changed while it did not serve, and may be out of date; ${advice}`,
       );
   }
 

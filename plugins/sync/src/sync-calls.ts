@@ -98,9 +98,9 @@ export function valueOf<Value>(answer: NodeAnswer<Value>): Value {
   throw fileRefusal(namedReason(answer));
 }
 
-/** The reason, after the name of its node unless it has that already. */
+/** The reasons of this plugin are written to follow the name of their node, as those of a failed call are. */
 export function namedReason({ node, reason }: { readonly node: string; readonly reason: string }): string {
-  return reason.split(" ").includes(node) ? reason : `${node}: ${reason}`;
+  return `${node}: ${reason}`;
 }
 
 export function choiceAdvice(group: string): string {

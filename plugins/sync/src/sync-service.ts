@@ -221,11 +221,11 @@ class SyncTask implements DaemonTask {
   }
 
   private async syncOf(group: string): Promise<GroupSync> {
-    const { model, directories } = this.context;
+    const { directories } = this.context;
     const { paths } = this.serviceOf(group);
     if (paths.length === 0)
       throw fileRefusal(
-        `${model().self} has no \`sync\` for ${group}; write \`sync: { ${group}: { paths: [DIRECTORY] } }\` with the service's files in systole.yaml`,
+        `it has no \`sync\` for ${group}; write \`sync: { ${group}: { paths: [DIRECTORY] } }\` with the service's files in systole.yaml`,
       );
     const own = paths.find((path) => overlaps(path, directories.state) || overlaps(path, directories.run));
     if (own !== undefined)

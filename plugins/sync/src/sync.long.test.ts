@@ -288,7 +288,10 @@ describe("copies between two nodes", () => {
     world.serving = "bravo";
     await watch("alpha");
     write("alpha", "page", "edited");
-    expect((await on("bravo").send("request"))[1]?.reason).toContain("alpha has changes of its own");
+    expect((await on("bravo").send("request"))[1]).toMatchObject({
+      node: "alpha",
+      reason: expect.stringContaining("it has changes of its own"),
+    });
     expect([read("alpha"), read("bravo")]).toEqual(["edited", "two"]);
   });
 
@@ -296,7 +299,9 @@ describe("copies between two nodes", () => {
     const { world, on, watch } = await pair();
     write("alpha", "page", "two");
     world.failing = "test on bravo";
-    expect(await watch("alpha")).toContain("fail their test on bravo, so it would serve the earlier files");
+    expect(await watch("alpha")).toContain(
+      "bravo: the new files fail their test, so it would serve the earlier files",
+    );
     expect(read("bravo")).toBe("one");
     world.failing = "reload on bravo";
     await watch("alpha");

@@ -122,7 +122,9 @@ describeInLab("equal files on three nodes", () => {
     const stat = `stat -c '%i %z' ${CONF}`;
     const before = await shell("charlie", stat);
     write("alpha", CONF, GOOD.replace("include", "gzip off; include"));
-    await lab.until("the refusal", () => /fail their test on charlie.*duplicate/.test(logOf("alpha")));
+    await lab.until("the refusal", () =>
+      /charlie: the new files fail their test.*duplicate/.test(logOf("alpha")),
+    );
     expect(read("bravo", CONF)).toContain("gzip off");
     expect(await shell("charlie", stat)).toBe(before);
     write("charlie", "/etc/nginx/local.conf", "");
