@@ -50,7 +50,7 @@ it("hands over without a lost request and gives the files back, and needs --forc
   await join(charlie, alpha, "--replace-files");
   await settled();
   const mend = isolate(charlie);
-  await cluster.until(async () => /alpha +dead.*bravo +dead/s.test(await charlie.must("status")));
+  await cluster.until(async () => /alpha +offline.*bravo +offline/s.test(await charlie.must("status")));
   expect(await ask(charlie, "leave")).toMatchObject(refused("cannot reach any other node"));
   await leave(charlie, "alpha", "--force --keep-files");
   mend();

@@ -1,6 +1,5 @@
 // How a command has the daemon apply a text, and waits for the result. The daemon may be replaced meanwhile.
 import { join } from "node:path";
-import type { Answer } from "@systole/core";
 import { SystoleError, errorText } from "@systole/core/errors";
 import { type Terminal, clockText, sanitize } from "@systole/core/text";
 import * as v from "valibot";
@@ -12,10 +11,10 @@ import { type NodeAnswer, checked } from "../../node/control/call-answers.js";
 import { ownStatus } from "../../node/control/control-client.js";
 import { type OperateOptions, requestOperation } from "../../node/control/operate.js";
 import type { Operation } from "../../node/control/protocol.js";
+import type { ApplyAnswer } from "../../node/control/cluster-handle.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
 import { StepFailure } from "../../node/peers/every-node.js";
 import { InUse, Progress, type Question, SERVICE, Ticket } from "../../node/reconfigure/questions.js";
-import { isCollision } from "../../node/reconfigure/revision.js";
 import { fingerprintOf } from "../../node/reconfigure/start-settings.js";
 
 const PAUSE_MS = 250;
@@ -42,7 +41,7 @@ export async function requestApply(
   request: ApplyRequest,
   options: OperateOptions,
   terminal: Terminal,
-): Promise<Answer> {
+): Promise<ApplyAnswer> {
   const { ticket, ...answer } = await requestOperation(
     machine,
     { command: "apply", ...request },
@@ -81,8 +80,8 @@ export async function inTurn(
   text: string,
   first: InUse,
   { runDir, timeout }: OperateOptions,
-  attempt: (inUse: InUse | undefined) => Promise<Answer>,
-): Promise<Answer> {
+  attempt: (inUse: InUse | undefined) => Promise<ApplyAnswer>,
+): Promise<ApplyAnswer> {
   const { clock } = machine;
   const endMs = clock.nowMs() + timeout * 1000;
   for (let inUse: InUse | undefined = first; ; inUse = await askInUse(machine, runDir, true)) {
@@ -100,7 +99,7 @@ export async function inTurn(
             if (isLast || !(await isReplaced(machine, runDir, error))) throw error;
           })
         : undefined;
-    if (answer !== undefined && (answer.ok || isLast || !isCollision(answer.reason))) return answer;
+    if (answer !== undefined && (answer.ok || isLast || answer.isCollision !== true)) return answer;
     await pause(clock, PAUSE_MS + machine.system.randomBytes(1).readUInt8());
   }
 }
@@ -114,7 +113,7 @@ export async function applyEdit(
     readonly beforeChange?: () => Promise<void>;
   },
   terminal: Terminal,
-): Promise<Answer> {
+): Promise<ApplyAnswer> {
   const { text: before, haDir, revision: base, edited } = await expectInUse(machine, options.runDir);
   const text = orStepFailure(() => edit(before, haDir));
   if (text === before) return { ok: true, reason: "every node has these settings already", changed: false };

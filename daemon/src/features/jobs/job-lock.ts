@@ -21,7 +21,12 @@ export function holderOf(handle: ClusterHandle): Holder | undefined {
   return v.is(Holder, holder) ? holder : undefined;
 }
 
-export function lockIn(handle: ClusterHandle, clock: Clock): JobLock {
+/** `runsFormerRelease`: whether that node runs 1.2. */
+export function lockIn(
+  handle: ClusterHandle,
+  clock: Clock,
+  runsFormerRelease: (node: string) => Promise<boolean>,
+): JobLock {
   return {
     holder: () => holderOf(handle),
     async set(holder) {
@@ -34,12 +39,16 @@ export function lockIn(handle: ClusterHandle, clock: Clock): JobLock {
         version,
         ...(holder && { value: JSON.stringify(holder) }),
       } as const;
-      const { ok, reason } = await handle.request(
+      const { ok, reason, mayStillHappen } = await handle.request(
         { kind: "record", change, recordOnly: true },
         timeLimit(clock, WRITE_MS),
       );
-      // Only a coordinator of 1.2 refuses for that reason, and its own reservation then keeps a second job out.
-      return ok || reason.includes("has no consensus") ? undefined : (holderOf(handle)?.text ?? reason);
+      if (ok) return undefined;
+      const { coordinator, agreement } = handle.status().policy;
+      // Without consensus a coordinator of 1.2 refuses every value. Its own reservation then keeps a second job out.
+      const mayBeFormer = mayStillHappen !== true && agreement?.by === "merge" && coordinator !== undefined;
+      if (mayBeFormer && (await runsFormerRelease(coordinator))) return undefined;
+      return holderOf(handle)?.text ?? reason;
     },
   };
 }

@@ -10,6 +10,7 @@ import type { DaemonTask } from "../../node/peers/lazy-providers.js";
 import { distrustOfPeers } from "../../node/peers/weak-key.js";
 import { newAlert } from "../../node/problems/problems.js";
 import { wantedIn } from "../../node/reconfigure/decide.js";
+import { runsFormerRelease } from "../../node/reconfigure/questions.js";
 import { applyingText, isChanging, recordedIn } from "../../node/reconfigure/revision.js";
 import { lockIn } from "./job-lock.js";
 import { busyText, hasEnded, isForAllNodes, JobAnswer, JobRequest, type Job } from "./job.js";
@@ -72,7 +73,7 @@ function hostOf(context: DaemonContext): KeeperHost {
   return {
     node,
     store: storeIn(context.machine.files, directories.state),
-    lock: lockIn(context.handle, context.machine.clock),
+    lock: lockIn(context.handle, context.machine.clock, (one) => runsFormerRelease(context, one)),
     authorize: async (job, from) => authorize(job, from, context),
     async copies() {
       const answers = await Promise.all(model().nodes.map((one) => call(one, "update", { action: "read" })));

@@ -86,7 +86,12 @@ export type Admitted = Extract<FromNode, { say: "admitted" }>;
 /** What a node says to a machine that leaves: a sign of life each second, and then the result of `systole node delete`. */
 export const ToLeaver = v.union([
   v.literal("working"),
-  v.object({ ok: v.boolean(), reason: v.string(), mayStillHappen: v.exactOptional(v.literal(true)) }),
+  v.object({
+    ok: v.boolean(),
+    reason: v.string(),
+    mayStillHappen: v.exactOptional(v.literal(true)),
+    isCollision: v.exactOptional(v.literal(true)),
+  }),
 ]);
 
 /** Throws the other side's reason, unless it has said what is expected. */

@@ -15,7 +15,6 @@ import { type OperateOptions, requestOperation } from "../../node/control/operat
 import { NewcomerFile } from "../../node/reconfigure/newcomer-file.js";
 import { takenUnits } from "../../node/host/taken-units.js";
 import { askCosts } from "../../node/peers/ask-forecast.js";
-import { isCollision } from "../../node/reconfigure/revision.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { copiesOf, isIndispensable } from "./copies.js";
 import { statusOf } from "./edit-members.js";
@@ -153,12 +152,12 @@ async function resign(
   const { model } = await readConfig(machine, { haDirectory: options.haDir });
   // One of two nodes that was deleted, and is cut off, would fence the other.
   const isFenced = model === undefined || (model.providers.fenceDevices ?? []).length > 0;
-  const { ok, reason, mayStillHappen } = await resignation.ask(peer);
+  const { ok, reason, mayStillHappen, isCollision } = await resignation.ask(peer);
   if (ok || (await resignation.isConfirmed(!isFenced))) return `${peer} has deleted it from the cluster.`;
   await pause(machine.clock, RETRY_MS * (1 + randomShare(machine.system)));
   const next = await statusOf(machine, options.runDir).catch(() => undefined);
   // Another node may be leaving at the same time.
-  const isTransient = isCollision(reason) || (next?.nodes.length ?? 0) < status.nodes.length;
+  const isTransient = isCollision === true || (next?.nodes.length ?? 0) < status.nodes.length;
   if (next !== undefined && isTransient && !limit.aborted) {
     await expectDispensable(machine, next, options);
     return resign(machine, resignation, next, options, terminal, limit);

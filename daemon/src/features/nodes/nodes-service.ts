@@ -10,12 +10,16 @@ import { SUBPROCESS_TIMEOUT_MS } from "../../node/peers/node-subprocess.js";
 import { oncePerDaemon } from "../../node/peers/once-per-daemon.js";
 import type { DaemonContext, Service, ServiceContext } from "../../node/peers/service.js";
 import { addressesIn } from "../../node/reconfigure/edit-systole-yaml.js";
+import { isChanging, recordedIn } from "../../node/reconfigure/revision.js";
 import { Admission, type Members, pendingJoin } from "./admission.js";
 import { type Guest, Invitations, newToken } from "./invitations.js";
 import type { Invitation } from "./join-messages.js";
 import { firstMedium } from "./offer.js";
 import { failoverSentence, hasQuorum, quorumSentence } from "../../node/config/quorum-sentence.js";
 import { TOKEN_MS } from "./tokens.js";
+
+/** What `systole node delete --json` prints if it has certainly changed nothing. */
+const Refusal = v.object({ ok: v.literal(false), mayStillHappen: v.optional(v.never()) });
 
 const TICKET = { forMs: 30_000, pulseMs: 1000 } as const;
 const WITHDRAWAL = { attempts: 30, pauseMs: 5000 } as const;
@@ -82,13 +86,16 @@ function promiseOf({ model, handle }: ServiceContext): string {
 /** It ignores the signal of the call, because the caller's daemon ends halfway. `leave` has refused a loss of commits already, unless it was forced. */
 async function deleteCaller(
   timeout: number,
-  { machine, from, directories }: ServiceContext,
+  { machine, from, directories, handle }: ServiceContext,
 ): Promise<unknown> {
+  const before = recordedIn(handle.status())?.encoded;
   const options = ["--json", "--accept-loss", "--timeout", String(timeout), "--run-dir", directories.run];
   const { document, stderr } = await runSystole(machine, ["node", "delete", ...options, "--", from], {
     timeoutMs: timeout * 1000 + SUBPROCESS_TIMEOUT_MS,
   });
-  return document ?? { ok: false, reason: stderr.trim() };
+  if (!v.is(Refusal, document)) return document ?? { ok: false, reason: stderr.trim() };
+  const isCollision = isChanging(handle.status()) || recordedIn(handle.status())?.encoded !== before;
+  return { ...document, ...(isCollision && { isCollision }) };
 }
 
 export const receptionOf: (context: DaemonContext) => Reception = oncePerDaemon(

@@ -3,7 +3,7 @@
 import { errorText } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
 import { pause, timeLimit } from "../../kit/time.js";
-import type { Answer } from "../../node/control/cluster-handle.js";
+import type { ApplyAnswer } from "../../node/control/cluster-handle.js";
 import type { OperateOptions } from "../../node/control/operate.js";
 import type { NewcomerFile } from "../../node/reconfigure/newcomer-file.js";
 import { askNode } from "../../node/peers/ask-nodes.js";
@@ -29,14 +29,14 @@ export class Resignation {
   ) {}
 
   /** Has `peer` delete this node. Never rejects. */
-  async ask(peer: string): Promise<Answer> {
+  async ask(peer: string): Promise<ApplyAnswer> {
     const { timeout } = this.options;
     const connection = await this.call<LeaveTicket>(peer, { ask: "leave-ticket", timeout })
       .then((ticket) => reach(this.machine, ticket, ticket.token, 0, new AbortController().signal))
       .catch(() => undefined);
     this.awayMs = connection === undefined ? AWAY_MS.unconnected : AWAY_MS.usual;
     try {
-      if (connection === undefined) return await this.call<Answer>(peer, { ask: "leave", timeout });
+      if (connection === undefined) return await this.call<ApplyAnswer>(peer, { ask: "leave", timeout });
       connection.socket.setTimeout(SILENCE_MS);
       for (;;) {
         const answer = await connection.channel.receive(ToLeaver);

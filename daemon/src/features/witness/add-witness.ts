@@ -8,14 +8,13 @@ import * as v from "valibot";
 import type { Machine } from "../../kit/machine.js";
 import { sanitize, type Terminal } from "../../kit/terminal.js";
 import { pause } from "../../kit/time.js";
-import type { Answer } from "../../node/control/cluster-handle.js";
+import type { Answer, ApplyAnswer } from "../../node/control/cluster-handle.js";
 import { printResult, type OperateOptions } from "../../node/control/operate.js";
 import { untilVoting } from "../../node/control/until-voting.js";
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor } from "../../node/peers/secret-box.js";
 import { withWitness } from "../../node/reconfigure/quorum-edits.js";
-import { isCollision } from "../../node/reconfigure/revision.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRequestApply } from "../apply/index.js";
 import { whyLocked } from "../jobs/index.js";
@@ -142,7 +141,7 @@ async function add(
   };
   const busy = await whyLocked(machine, runDir);
   if (busy !== undefined) throw new StepFailure(busy);
-  let answer: Answer | undefined;
+  let answer: ApplyAnswer | undefined;
   try {
     const stored = await ask({ ask: "store", ...secrets }, v.boolean());
     const edit = { url, cluster, hasCa: ca !== undefined };
@@ -168,8 +167,7 @@ async function add(
     };
   } finally {
     // A change that is not over may need the files: that of another `witness add`, or this one's own.
-    const isNeeded =
-      answer?.ok === true || answer?.mayStillHappen === true || isCollision(answer?.reason ?? "");
+    const isNeeded = answer?.ok === true || answer?.mayStillHappen === true || answer?.isCollision === true;
     if (!isNeeded)
       await fewAtOnce([...nodes], ([node, { missing: files }]) =>
         unlessDaemonIsDown(askNode(machine, runDir, node, "witness", { ask: "discard", files })),

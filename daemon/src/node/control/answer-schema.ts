@@ -223,6 +223,11 @@ export const ControlResponse = v.union([
     plan: v.optional(PlanDocument),
     answers: v.optional(v.pipe(v.array(NodeAnswer), v.readonly())),
   }),
-  v.object({ ok: v.literal(false), code: FailureCode, reason: v.string() }),
+  v.object({
+    ok: v.literal(false),
+    code: FailureCode,
+    reason: v.string(),
+    isCollision: optional(v.literal(true), "another change of the configuration was in the way"),
+  }),
 ]);
 export type ControlResponse = v.InferOutput<typeof ControlResponse>;

@@ -28,6 +28,8 @@ export interface CallFailure {
   readonly code: (typeof CALL_FAILURES)[number];
   /** Written to follow the node's name and a colon. */
   readonly reason: string;
+  /** With `unsupported`: the daemon of the node has answered that it has no such service. */
+  readonly lacksService?: true;
 }
 
 export type Outcome<Value = unknown> = { readonly ok: true; readonly value: Value } | CallFailure;

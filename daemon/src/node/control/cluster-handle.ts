@@ -157,8 +157,12 @@ export interface ApplyHow {
   readonly timeoutMs?: number | undefined;
 }
 
-/** With a `ticket` the change is recorded, and the command must ask for its progress, because the daemon is about to be replaced. */
-export type ApplyAnswer = Answer & { readonly ticket?: unknown };
+export interface ApplyAnswer extends Answer {
+  /** The change is recorded, and the command must ask for its progress, because the daemon is about to be replaced. */
+  readonly ticket?: unknown;
+  /** It was refused because of another change, and may pass when that is over. A daemon of 1.2 does not tell. */
+  readonly isCollision?: true;
+}
 
 /** `isExamined`: the installed program has just examined the configuration with which it will start. */
 export type Restart = Parameters<Cluster["depart"]>[0] & { readonly isExamined?: boolean };

@@ -258,10 +258,11 @@ export class ControlServer {
   }
 
   private refusal(
-    answer: Answer | undefined,
+    answer: ApplyAnswer | undefined,
     timeoutMs: number,
     handle: ClusterHandle,
-  ): { code: FailureCode; reason: string } {
+  ): { code: FailureCode; reason: string; isCollision?: true } {
+    if (answer?.isCollision === true) return { code: "refused", reason: answer.reason, isCollision: true };
     if (answer !== undefined)
       return { code: answer.mayStillHappen === true ? "timeout" : "refused", reason: answer.reason };
     if (this.closing.signal.aborted) return { code: "stopping", reason: "the daemon is stopping" };

@@ -78,7 +78,12 @@ export async function requestOperation(
 }
 
 /** A daemon that stops or fails during an operation does not know its outcome. */
-export function failureOf({ code, reason }: ControlResponse & { readonly ok: false }): Answer {
+export function failureOf({
+  code,
+  reason,
+  isCollision,
+}: ControlResponse & { readonly ok: false }): ApplyAnswer {
+  if (isCollision === true) return { ok: false, reason, isCollision };
   if (code !== "timeout" && code !== "stopping" && code !== "internal") return { ok: false, reason };
   const advice = "; `systole status` on any node shows whether it has taken effect";
   return { ok: false, reason: reason + advice, mayStillHappen: true };

@@ -109,7 +109,10 @@ it("names bad input, an unknown service, an error, and a body that is too large"
   const { call, caller, answer } = pair();
   const large = "x".repeat(MAX_BODY_BYTES + 2000);
   expect(await call(1)).toMatchObject({ code: "bad-input" });
-  expect(await caller.call("cluster1", "constructor", "")).toMatchObject({ code: "unsupported" });
+  expect(await caller.call("cluster1", "constructor", "")).toMatchObject({
+    code: "unsupported",
+    lacksService: true,
+  });
   expect(await call(large)).toMatchObject({ code: "too-large" });
   answer.mockReturnValueOnce(large).mockRejectedValueOnce(new Error("no disk"));
   expect(await call("")).toMatchObject({ code: "too-large" });

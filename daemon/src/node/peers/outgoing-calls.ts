@@ -67,7 +67,10 @@ export class OutgoingCalls {
     signal.removeEventListener("abort", abort);
     this.calls.delete(call.id);
     if ("ok" in pieces) return pieces;
-    return (await unpack(this.machine, pieces, Answer)) ?? failure("failed", "its answer arrived damaged");
+    const answer =
+      (await unpack(this.machine, pieces, Answer)) ?? failure("failed", "its answer arrived damaged");
+    // In every release, a daemon itself answers with this code only for a service that it lacks.
+    return !answer.ok && answer.code === "unsupported" ? { ...answer, lacksService: true } : answer;
   }
 
   heard(from: string, reply: CallReply): void {

@@ -22,7 +22,7 @@ import type { Follower } from "./follower.js";
 import { type Baseline, baselineOf } from "./lost-groups.js";
 import { awaitHandovers } from "./moves-and-changes.js";
 import { outcomeOf, ticketOf } from "./outcome.js";
-import { Checked, type Ticket, ask, whyUnanswered } from "./questions.js";
+import { Checked, InUse, type Ticket, ask, whyUnanswered } from "./questions.js";
 import {
   type Candidate,
   type Recorded,
@@ -66,6 +66,8 @@ const unchanged = (why: string): Answer => ({
   changed: false,
 });
 
+const collision = (why: string): ApplyAnswer => ({ ...unchanged(why), isCollision: true });
+
 export class Proposer {
   constructor(
     private readonly context: SharedContext,
@@ -83,7 +85,7 @@ export class Proposer {
     await this.follower.wake();
     const base = recordedIn(handle.status());
     const obstacle = this.obstacle(base, how);
-    if (obstacle !== undefined) return unchanged(obstacle);
+    if (obstacle !== undefined) return obstacle;
     const examined = await examine();
     const { change, problems } = examined;
     const errors = change === undefined ? errorsAmong(problems) : this.errorsOf(examined, change, how);
@@ -101,7 +103,7 @@ export class Proposer {
       !answer.mayStillHappen &&
       recordedIn(handle.status())?.encoded !== base?.encoded
     )
-      return unchanged(applyingText("another node"));
+      return collision(applyingText("another node"));
     if ("ok" in answer) return answer;
     const { ticket, remarks } = answer;
     if (ticket.what !== "" && how.members === undefined)
@@ -113,23 +115,26 @@ export class Proposer {
   private obstacle(
     base: Recorded | undefined,
     { overwrite, base: basis, members }: ProposeHow,
-  ): string | undefined {
+  ): ApplyAnswer | undefined {
     const { policy } = this.context.handle.status();
-    if (policy.record === undefined) return policy.suspended?.why ?? "the policy keeps no cluster state";
+    if (policy.record === undefined)
+      return unchanged(policy.suspended?.why ?? "the policy keeps no cluster state");
     const { candidate } = base?.state ?? {};
     // Without a majority no candidate can be decided.
     if (candidate !== undefined && members?.force !== true)
-      return applyingText(candidate.revision.by?.node ?? "a node");
+      return collision(applyingText(candidate.revision.by?.node ?? "a node"));
     if (basis !== undefined && basis !== (this.follower.state()?.current.id ?? ""))
-      return "another configuration was applied meanwhile; run the command again";
+      return collision("another configuration was applied meanwhile; run the command again");
     const { failure, isRestartDue } = this.follower;
-    if (isRestartDue && members === undefined) return applyingText(this.context.model().self);
+    if (isRestartDue && members === undefined) return collision(applyingText(this.context.model().self));
     if (
       failure !== undefined &&
       this.context.configuration.revision?.id !== failure.revision &&
       (overwrite ?? basis) === undefined
     )
-      return `this node lacks the last change (${failure.reason}); run the command on another node, or \`systole config rollback\``;
+      return unchanged(
+        `this node lacks the last change (${failure.reason}); run the command on another node, or \`systole config rollback\``,
+      );
     return undefined;
   }
 
@@ -142,7 +147,7 @@ export class Proposer {
   private async record(
     proposal: Proposal,
     signal: AbortSignal,
-  ): Promise<Answer | { ticket: Ticket; remarks: string[] }> {
+  ): Promise<ApplyAnswer | { ticket: Ticket; remarks: string[] }> {
     const { machine, handle, model, configuration } = this.context;
     const { change, base, members, how } = proposal;
     const revisions = await this.revisionsOf(proposal);
@@ -181,7 +186,7 @@ export class Proposer {
     );
     if (moving !== undefined) return unchanged(`${moving} is still being moved; try again`);
     if (how.stop !== undefined && recordedIn(handle.status())?.encoded !== base?.encoded)
-      return unchanged(applyingText("another node"));
+      return collision(applyingText("another node"));
     const stopped = (await how.stop?.()) ?? {};
     if ("ok" in stopped) return stopped;
 
@@ -197,13 +202,24 @@ export class Proposer {
       ...members,
       ...stopped,
     });
-    if (!answer.ok) return answer;
+    if (!answer.ok)
+      return answer.mayStillHappen !== true && (await this.isCoordinatorAhead(base))
+        ? collision(applyingText("another node"))
+        : answer;
     const ticket = {
       ...ticketOf(goal.id, proposal.examined),
       awaitsRest,
       ...(how.undo === false && { baseline }),
     };
     return { ticket, remarks };
+  }
+
+  /** Without consensus, the coordinator's refusal can arrive before the change that has caused it. */
+  private async isCoordinatorAhead(base: Recorded | undefined): Promise<boolean> {
+    const { coordinator, agreement } = this.context.handle.status().policy;
+    if (coordinator === undefined || agreement?.by !== "merge") return false;
+    const answer = await ask(this.context, coordinator, { ask: "in-use" }, InUse);
+    return answer.ok && (answer.value.isChanging || answer.value.revision !== (base?.state.current.id ?? ""));
   }
 
   private isIdle({ change, members, how }: Proposal): boolean {

@@ -1,6 +1,6 @@
 // The service `revisions`: what commands and peers ask a node about the configuration.
 import * as v from "valibot";
-import { type NodeAnswer, checked } from "../control/call-answers.js";
+import { type CallFailure, type NodeAnswer, checked } from "../control/call-answers.js";
 import { SecretBox } from "../peers/secret-box.js";
 import type { CallOptions, DaemonContext } from "../peers/service.js";
 import { CopyQuestion } from "./plugin-copies.js";
@@ -107,9 +107,20 @@ export async function ask<Value>(
   return checked(await call(node, SERVICE, question, options), schema);
 }
 
-/** A node of 1.2 lacks the service. No second protocol is kept for it. */
-export function whyUnanswered({ node, reason }: { readonly node: string; readonly reason: string }): string {
-  return reason.includes(`no service ${SERVICE}`)
-    ? `${node} still runs Systole 1.2; update it first`
-    : `${node}: ${reason}`;
+/** A node of 1.2 lacks the service. */
+export async function runsFormerRelease(
+  context: Pick<DaemonContext, "call">,
+  node: string,
+): Promise<boolean> {
+  const answer = await ask(context, node, { ask: "own" }, Own);
+  return !answer.ok && answer.lacksService === true;
+}
+
+/** No second protocol is kept for a node of 1.2. */
+export function whyUnanswered({
+  node,
+  reason,
+  lacksService,
+}: CallFailure & { readonly node: string }): string {
+  return lacksService === true ? `${node} still runs Systole 1.2; update it first` : `${node}: ${reason}`;
 }

@@ -143,10 +143,5 @@ export function writeState(
   return handle.request({ kind: "record", change, recordOnly: true }, signal);
 }
 
-const APPLYING = "is applying another configuration";
-
-export const applyingText = (node: string): string => `${node} ${APPLYING}; check its result, and try again`;
-
-/** Whether a refusal is due to another change. */
-export const isCollision = (reason: string): boolean =>
-  reason.includes(APPLYING) || reason.includes("another configuration was applied meanwhile");
+export const applyingText = (node: string): string =>
+  `${node} is applying another configuration; check its result, and try again`;
