@@ -185,6 +185,14 @@ export const JOURNAL_EVENTS = {
     { ...GROUP, from: "text", to: "text", reason: "text" },
     "moves {group} back to {to}, because clients may not reach it on {from}: {reason}",
   ),
+  "group.unreachable": event(
+    "warn",
+    { ...GROUP, forMs: "number", reason: "text" },
+    "runs {group}, but clients have not reached it for {forMs}: {reason}",
+  ),
+  "group.unreachable-ended": event("info", GROUP, "no longer finds {group} unreachable", {
+    meaning: "Clients reach the group again, or it no longer runs on this node.",
+  }),
   "unit.taken": event("info", { unit: "text", ...GROUP }, "takes {unit} of {group} over from systemd", {
     meaning: "A unit that is new in the configuration was disabled, or stopped because another node runs it.",
   }),

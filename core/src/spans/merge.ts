@@ -3,18 +3,19 @@
 // At each moment, only nodes whose daemons ran are asked, and nodes that were cut off only if there are no others. Each of them knows best whether it
 // served itself. Any other node served if one of them saw that. If its daemon did not run, all must have seen it, because one may have been lost
 // before it could notice. While a node's record is missing, nodes that were cut off or frozen are not asked at all: the missing node may have served.
-import { entryAt, type NodeTracks, SEAM_MS, type Serving, type Watch } from "./track.js";
+import { entryAt, type Fault, type NodeTracks, SEAM_MS, type Serving, type Watch } from "./track.js";
 
 export const NO_DAEMON = "no daemon ran";
+export const ALL_IN_STANDBY = "all online nodes were in standby";
 
-export interface Span {
+/** Its fault is the failure with which it began. */
+export interface Span extends Readonly<Fault> {
   readonly fromMs: number;
   readonly toMs: number;
   /** `off`: the group is disabled, in maintenance, or waits for its first start. `unknown`: no node that answers has a record. */
   readonly state: "served" | "unserved" | "off" | "unknown";
+  /** With `unserved`: the node on which it runs although clients cannot reach it. */
   readonly nodes: readonly string[];
-  /** The failure with which it began, as a sentence. */
-  readonly fault?: string;
 }
 
 /** One node's record of the group. */
@@ -30,7 +31,7 @@ export interface Period {
 }
 
 /** From the last time when a group was served as it should be, to the next. */
-export interface Change extends Period {
+export interface Change extends Period, Readonly<Fault> {
   readonly group: string;
   readonly from: readonly string[];
   /** Empty: no node has served it since. */
@@ -38,7 +39,8 @@ export interface Change extends Period {
   readonly unservedMs: number;
   /** For how long several nodes served a group that must run once. */
   readonly twiceMs: number;
-  readonly fault?: string;
+  /** Where it ran all the time, while clients could not reach it. Absent: it did not. */
+  readonly ranOn?: readonly string[];
 }
 
 /** Returns a function that gives the spans of a group, which cover the period without holes. `records`: by node. `isComplete`: no node's record is missing. */
@@ -134,12 +136,16 @@ function standingAt(
   const state = nodes.length > 0 ? "served" : isOff ? "off" : "unserved";
   const causes = state === "unserved" ? idle : asked.filter(({ serving }) => serving.atMs === atMs);
   // In a partial cut, a node considers a peer lost that goes on with the others.
-  const untrue = whole.flatMap(({ node }) =>
-    ["was lost", "is offline", "is dead"].map((words) => `${node} ${words}`),
+  const fault = firstFault(
+    causes.flatMap(({ serving }) => (whole.some(({ node }) => node === serving.offlineNode) ? [] : serving)),
   );
-  const faults = causes.flatMap(({ serving }) => serving.fault ?? []);
-  const fault = faults.find((text) => !untrue.some((loss) => text.startsWith(loss)));
-  return { state, nodes, ...(fault !== undefined && { fault }) };
+  const isInStandby = state === "unserved" && idle.some(({ serving }) => serving.isInStandby);
+  return { state, nodes, ...(isInStandby && { fault: ALL_IN_STANDBY }), ...fault };
+}
+
+function firstFault(all: readonly (Readonly<Fault> | undefined)[]): Fault | undefined {
+  const { fault, offlineNode } = all.find((one) => one?.fault !== undefined) ?? {};
+  return fault === undefined ? undefined : { fault, ...(offlineNode !== undefined && { offlineNode }) };
 }
 
 /** Makes one of neighbours with the same state and nodes. */
@@ -153,7 +159,7 @@ function joined(spans: readonly Span[]): readonly Span[] {
     }
     // Nodes notice a failure at different times.
     const isSameChange = span.state === "unserved" || span.fromMs - last.fromMs < SEAM_MS;
-    result[result.length - 1] = { ...(isSameChange && span), ...last, toMs: span.toMs };
+    result[result.length - 1] = { ...last, ...(isSameChange && firstFault([last, span])), toMs: span.toMs };
   }
   return result;
 }
@@ -168,10 +174,11 @@ export function changesIn(group: string, spans: readonly Span[], hasCopies: bool
     const isMove = from.length > 0 && to.length > 0 && !from.some((node) => to.includes(node));
     const first = trouble[0] ?? (isMove ? after : undefined);
     if (first !== undefined) {
-      const fault = [...trouble, after].find((span) => span?.fault !== undefined)?.fault;
+      const hasRun = trouble.length > 0 && trouble.every(({ nodes }) => nodes.length === 1);
+      const why = { ...firstFault([...trouble, after]), ...(hasRun && { ranOn: first.nodes }) };
       const period = { fromMs: first.fromMs, toMs: trouble.at(-1)?.toMs ?? first.fromMs };
       const times = { unservedMs: lengthOf(trouble, "unserved"), twiceMs: lengthOf(trouble, "served") };
-      changes.push({ group, ...period, from, to, ...times, ...(fault !== undefined && { fault }) });
+      changes.push({ group, ...period, from, to, ...times, ...why });
     }
     [before, trouble] = [after, []];
   };

@@ -10,9 +10,19 @@
 // A node that is lost has served only until it was heard last, so a loss or an early takeover moves the beginning of `unserved` back. A daemon that was
 // new, cut off or paused knows of a gap only if it then sees the group start.
 import { FAULTS, type FieldsOf, isResourceFailure, newEvent, typed } from "../events/index.js";
-import type { EngineEvent, PolicyView } from "../ports/index.js";
+import type { EngineEvent, NodeView, PolicyView } from "../ports/index.js";
 import { GroupWatch } from "./group-watch.js";
-import { entryAt, insert, type NodeTracks, SEAM_MS, type Serving, since, type Watch } from "./track.js";
+import {
+  entryAt,
+  type Fault,
+  insert,
+  type NodeTracks,
+  offlineFault,
+  SEAM_MS,
+  type Serving,
+  since,
+  type Watch,
+} from "./track.js";
 
 export const HISTORY_LIMITS = {
   /** @limit Journal and history: Changes in the history, in equal shares for the groups. The oldest are forgotten. */
@@ -22,8 +32,10 @@ export const HISTORY_LIMITS = {
   watch: 1000,
   jobs: 200,
   actions: 500,
+  unreachable: 500,
 } as const;
-const MAX_FAULT_LENGTH = 100;
+/** A peer sends no more of a reason, so one of this length may have been cut. */
+const MAX_FAULT_LENGTH = 200;
 /** A silence that began longer before an early takeover was another one. */
 const UNANSWERING_MS = 10_000;
 
@@ -72,6 +84,8 @@ export class SpanRecorder {
   /** By node whose addresses have fallen silent: when it was heard last. */
   private readonly unanswering = new Map<string, number>();
   private maintained: readonly string[] = [];
+  /** Every online node is in standby. No event says so, and a replay does without it. */
+  private isAllStandby = false;
   /** Why the daemon became active. Undefined: it is not active yet, or no longer, and writes no tracks. */
   private activeSince: string | undefined;
   private mayServe = true;
@@ -101,7 +115,10 @@ export class SpanRecorder {
   }
 
   /** Call it whenever a group may have changed. Returns the events for the journal, which this recorder has heard. */
-  look(view: PolicyView, now: Now): readonly EngineEvent[] {
+  look(view: PolicyView & { readonly nodes?: readonly NodeView[] }, now: Now): readonly EngineEvent[] {
+    const online = view.nodes?.filter(({ kind, state }) => kind === "normal" && state === "active") ?? [];
+    this.isAllStandby =
+      online.length > 0 && online.every(({ name }) => view.record?.modes[name] === "standby");
     const names = new Set(view.groups.flatMap(({ key, copyOf = key }) => [key, copyOf]));
     const served = [...this.groups.values()].flatMap((group) => {
       const gone = [...group.copies.keys()].filter((key) => !names.has(key));
@@ -199,7 +216,7 @@ export class SpanRecorder {
     if (now.wallMs - heardMs > UNANSWERING_MS) return;
     group.copies.set(key, { state: "starting" });
     this.update(group, now);
-    this.endService(group, former, heardMs, `${former} had stopped answering`, now);
+    this.endService(group, former, heardMs, { fault: `${former} had stopped answering` }, now);
   }
 
   /** The groups have run all the time if this daemon has adopted them. */
@@ -214,7 +231,7 @@ export class SpanRecorder {
     const [before, last] = this.watch.slice(-2);
     if (before?.view === "whole" && last?.view === "cut-off") last.atMs = this.aloneSinceMs(before);
     for (const group of this.groups.values())
-      this.endService(group, lost, now.wallMs - silentMs, `${lost} was lost`, now);
+      this.endService(group, lost, now.wallMs - silentMs, offlineFault(lost), now);
     this.revision += 1;
   }
 
@@ -222,18 +239,19 @@ export class SpanRecorder {
     group: Group,
     lost: string,
     heardMs: number,
-    fault: string,
+    fault: Fault,
     { nowMs, wallMs }: Now,
   ): void {
     const later = since(group.track, heardMs);
     const [first] = later;
     if (first === undefined || !later.some(({ nodes }) => nodes.includes(lost))) return;
-    const entry = { atMs: Math.max(heardMs, first.atMs), nodes: first.nodes, fault };
+    const entry = { atMs: Math.max(heardMs, first.atMs), nodes: first.nodes, ...fault };
     this.write(group.track, entry);
     for (const one of [entry, ...later.slice(1)]) one.nodes = one.nodes.filter((node) => node !== lost);
     if (!group.isInGap() || group.present === undefined) return;
     group.idleSinceMs = Math.min(group.idleSinceMs ?? nowMs, nowMs - (wallMs - entry.atMs));
-    group.present.fault = fault;
+    group.present.fault = fault.fault;
+    group.present.offlineNode = fault.offlineNode;
   }
 
   private isWatching(): boolean {
@@ -272,7 +290,8 @@ export class SpanRecorder {
     const isOff = isLeftAlone || awaitsStart || (nodes.length === 0 && isDisabled);
     group.idleSinceMs = nodes.length === 0 && !isDisabled ? idleSinceMs : undefined;
     const details = {
-      ...(fault !== undefined && { fault }),
+      ...fault,
+      ...(nodes.length === 0 && this.isAllStandby && { isInStandby: this.isAllStandby }),
       ...(group.isBridged && { isHandedOver: group.isBridged }),
     };
     this.enter(group, { atMs: now.wallMs, ...(isOff ? { nodes: [], isOff } : { nodes, ...details }) });
@@ -286,12 +305,13 @@ export class SpanRecorder {
     group.isUnwatched = false;
     group.servers = nodes;
     if (!wasInGap && nodes.some((node) => from.includes(node))) return [];
-    const { cause, why: reason = "" } = copies.find((copy) => this.serverOf(copy, group) !== undefined) ?? {};
+    const serving = copies.find((copy) => this.serverOf(copy, group) !== undefined) ?? {};
+    const { cause } = serving;
     // A failed primary may run on as a standby. Then only the promotion of its successor tells of the failure.
     if (before && wasInGap && group.isPromotable && cause === "failed" && nodes.join() !== from.join())
-      before.fault ??= shortened(reason);
+      before.fault ??= faultIn(group.name, serving).fault;
     const unservedMs = isKnownGap ? Math.round(now.nowMs - idleSinceMs) : 0;
-    const why = { cause, fault: (wasInGap ? before?.fault : undefined) ?? fault };
+    const why = { cause, fault: (wasInGap ? before?.fault : undefined) ?? fault?.fault };
     return [newEvent("group.served", { group: group.name, nodes, from, unservedMs, ...why })];
   }
 
@@ -299,8 +319,9 @@ export class SpanRecorder {
     const { present } = group;
     if (present !== undefined && present.isOff === next.isOff && present.nodes.join() === next.nodes.join()) {
       // A peer may hear that a group has stopped before it hears why.
-      if (!group.isInGap() || present.fault !== undefined || next.fault === undefined) return;
-      present.fault = next.fault;
+      if (!group.isInGap() || present.fault !== undefined) return;
+      if (next.fault === undefined && (present.isInStandby === true || next.isInStandby !== true)) return;
+      Object.assign(present, next, { atMs: present.atMs, isHandedOver: present.isHandedOver });
       this.revision += 1;
       return;
     }
@@ -315,13 +336,13 @@ export class SpanRecorder {
       : node;
   }
 
-  /** The failure that explains why `nodes` serve the group now, as a sentence. */
-  private faultOf(group: Group, nodes: readonly string[], { nowMs }: Now): string | undefined {
+  /** The failure that explains why `nodes` serve the group now. */
+  private faultOf(group: Group, nodes: readonly string[], { nowMs }: Now): Fault | undefined {
     const { failure, present } = group;
     const before = present?.nodes ?? [];
-    if (!this.isWatching() && before.includes(this.self)) return `${this.self} was cut off`;
+    if (!this.isWatching() && before.includes(this.self)) return { fault: `${this.self} was cut off` };
     if (failure !== undefined && nowMs - failure.atMs < SEAM_MS && !nodes.includes(this.self))
-      return shortened(failure.text);
+      return { fault: failure.text };
     const isLeft = before.length > 0 && !nodes.some((node) => before.includes(node));
     const failed = [...group.copies.values()].find(({ owner, state, cause, about = [] }) => {
       if (state === "failed") return true;
@@ -332,7 +353,7 @@ export class SpanRecorder {
       const isFault = FAULTS.some((one) => one === cause) && (cause !== "unheard" || state === "started");
       return isLeft && isFault && !before.includes(owner ?? "");
     });
-    return failed?.why && shortened(failed.why);
+    return failed?.why ? faultIn(group.name, failed) : undefined;
   }
 
   private write<Entry extends Serving | Watch>(track: Entry[], entry: Entry): void {
@@ -346,8 +367,13 @@ export class SpanRecorder {
   }
 }
 
-function shortened(text: string): string {
-  return text.length > MAX_FAULT_LENGTH ? text.slice(0, MAX_FAULT_LENGTH).replace(/ \S*$|.$/, "…") : text;
+/** A reason that is too long is not cut, but replaced by what its cause says. The event log has all of it. */
+function faultIn(group: string, { why = "", cause, about = [], state, owner }: Sighting): Fault {
+  const node = state === "failed" ? owner : about[0];
+  const offline = cause === "node-lost" && state !== "failed" && node ? offlineFault(node) : undefined;
+  if (why.length < MAX_FAULT_LENGTH) return { ...offline, fault: why };
+  const hasFailed = state === "failed" || cause === "failed";
+  return offline ?? { fault: hasFailed && node ? `${group} failed on ${node}` : `${group} was interrupted` };
 }
 
 function inOrder<Entry extends Serving | Watch>(

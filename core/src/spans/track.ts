@@ -4,16 +4,28 @@
 /** Nodes learn of a change at different times, and their clocks differ, by less than this. */
 export const SEAM_MS = 2000;
 
-export interface Serving {
+export interface Fault {
+  /** The failure, as a sentence. */
+  fault?: string | undefined;
+  /** The node that went offline, if that is the failure. */
+  offlineNode?: string | undefined;
+}
+
+/** Its fault is the failure that has caused it. */
+export interface Serving extends Fault {
   atMs: number;
   /** The nodes that serve the group, sorted. */
   nodes: readonly string[];
   /** No node is expected to serve: the group is disabled, in maintenance, or waits for its first start. */
   isOff?: true | undefined;
-  /** The failure that has caused this entry, as a sentence. */
-  fault?: string | undefined;
+  /** No node serves it while every online node is in standby. */
+  isInStandby?: true | undefined;
   /** The last node has served until these did. */
   readonly isHandedOver?: true | undefined;
+}
+
+export function offlineFault(node: string): Fault {
+  return { fault: `${node} went offline`, offlineNode: node };
 }
 
 export interface Watch {

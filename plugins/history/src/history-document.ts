@@ -13,6 +13,7 @@ import {
 import type { StatusDocument } from "@systole/daemon/internal";
 import { jobMark, marksOf, type Mark } from "./marks.js";
 import { NodeHistory, type Job } from "./node-history.js";
+import { withUnreachable } from "./unreachable.js";
 
 const ANSWER_MS = 5000;
 
@@ -57,7 +58,9 @@ export function historyDocument(
   const period = { fromMs: Math.min(asked.toMs, Math.max(asked.fromMs, firstMs)), toMs: asked.toMs };
   const copied = new Map(status.groups.map(({ key, copyOf }) => [copyOf ?? key, copyOf !== undefined]));
   const spansOf = spansIn(records, period, records.size === answers.length);
-  const groups = [...copied].map(([name, hasCopies]) => groupHistory(name, spansOf(name, hasCopies)));
+  const groups = [...copied].map(([name, hasCopies]) =>
+    groupHistory(name, withUnreachable(name, spansOf(name, hasCopies), records)),
+  );
   const changes = groups.flatMap(({ name, spans }) => changesIn(name, spans, copied.get(name) === true));
   const jobs = jobsAmong([...records.values()].flatMap((record) => record.jobs));
   const latest = ["update", "drill"].flatMap((kind) => jobs.findLast((job) => job.kind === kind) ?? []);

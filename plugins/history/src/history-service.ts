@@ -16,7 +16,8 @@ import {
 } from "@systole/daemon/internal/host";
 import type { DaemonContext, DaemonTask, Service } from "@systole/daemon/internal";
 import { noteAction, noteJob } from "./job-notes.js";
-import { type Action, type Job, NodeHistory } from "./node-history.js";
+import { type Action, type Job, NodeHistory, type Unreachable } from "./node-history.js";
+import { noteUnreachable } from "./unreachable.js";
 
 /** A change is saved within the first time. Without one, the time of the file is renewed after the second. */
 const SAVE = { changedMs: 500, aliveMs: 15_000 } as const;
@@ -33,6 +34,7 @@ export const historyService: Service<Question> = {
 interface Notes {
   readonly jobs: Job[];
   readonly actions: Action[];
+  readonly unreachable: Unreachable[];
 }
 
 const running = oncePerDaemon((): { task?: Promise<HistoryTask> } => ({}));
@@ -49,18 +51,18 @@ export function taskOf(context: DaemonContext): Promise<HistoryTask> {
 async function restore(path: string, { machine, log, handle }: DaemonContext): Promise<Notes> {
   try {
     const history = v.parse(NodeHistory, parsedJson(await machine.files.text(path)));
-    handle.spans.restore(
-      history,
-      Math.min(machine.clock.wallMs(), Math.ceil((await machine.files.info(path)).mtimeMs)),
-      history.members,
-    );
-    return { jobs: history.jobs, actions: history.actions ?? [] };
+    const aliveAtMs = Math.min(machine.clock.wallMs(), Math.ceil((await machine.files.info(path)).mtimeMs));
+    handle.spans.restore(history, aliveAtMs, history.members);
+    const { jobs, actions = [], unreachable = [] } = history;
+    // This daemon examines its groups again, and reports no end of what the last one has found.
+    for (const one of unreachable) one.toMs ??= aliveAtMs;
+    return { jobs, actions, unreachable };
   } catch (error) {
-    if (errnoOf(error) === "ENOENT") return { jobs: [], actions: [] };
+    if (errnoOf(error) === "ENOENT") return { jobs: [], actions: [], unreachable: [] };
     const advice = `the history of the other nodes is used. The damaged file is kept as ${path}.damaged`;
     log.warn("state.damaged", { path, advice });
     await machine.files.rename(path, `${path}.damaged`).catch(() => undefined);
-    return { jobs: [], actions: [] };
+    return { jobs: [], actions: [], unreachable: [] };
   }
 }
 
@@ -107,7 +109,9 @@ class HistoryTask implements DaemonTask {
   }
 
   private hear(entry: JournalEntry): void {
-    if (noteJob(this.notes.jobs, entry) || noteAction(this.notes.actions, entry)) this.noteChanges += 1;
+    const { jobs, actions, unreachable } = this.notes;
+    if (noteJob(jobs, entry) || noteAction(actions, entry) || noteUnreachable(unreachable, entry))
+      this.noteChanges += 1;
     this.cancelSave ??= after(background(this.context.machine.clock), SAVE.changedMs, () => {
       this.cancelSave = undefined;
       void this.save();

@@ -101,7 +101,7 @@ function failOver({ see, lose }: ReturnType<typeof cluster>, at: number): void {
   see(others, at + 5, { groups: { web: undefined }, dead: ["alpha"] });
   see(others, at + 6, { groups: { web: "bravo" }, dead: ["alpha"] });
 }
-const FAILOVER = "failover: alpha was lost: web moved to bravo; not served for 6 s";
+const FAILOVER = "failover: alpha went offline: web moved to bravo; not served for 6 s";
 
 describe("the history", () => {
   it("counts a failover from the last message, whether or not the lost node answers", () => {
@@ -128,6 +128,7 @@ describe("the history", () => {
       owner: "bravo",
       state: "stopped",
       cause: "node-lost",
+      about: ["bravo"],
       why: "bravo is offline",
     } as const;
     one.see(["alpha"], 200, { groups: { web: unheard }, dead: ["bravo"] });
@@ -193,6 +194,36 @@ describe("the history", () => {
     see(NODES, 100, { groups: { web: { ...web, state: "stopped" } } });
     see(NODES, 101, { groups: { web: { ...web, state: "started" } } });
     expect(told(1000)).toEqual([`failover: ${web.why}: web moved to bravo; not served for 1 s`]);
+  });
+
+  it.each([
+    [120, (why: string) => why],
+    [200, () => "db failed on alpha"],
+  ])("does not cut a reason of %i characters", (length, expected) => {
+    const { see, told } = cluster();
+    const why = "store failed on alpha: ".padEnd(length, "no disk ");
+    see(NODES, 0, { groups: { db: "alpha" } });
+    see(NODES, 100, { groups: { db: { owner: "alpha", state: "failed", why } } });
+    expect(told(103)).toEqual([`outage: ${expected(why)}: db stopped; the outage is not over`]);
+  });
+
+  it("names a node that goes offline right after a failure", () => {
+    const one = cluster();
+    one.see(NODES, 0, { groups: { web: "bravo" } });
+    one.hear(["bravo"], 98, "resource.failed", { group: "web", resource: "nginx" });
+    one.see(NODES, 98, { groups: { web: undefined } });
+    one.see(NODES, 99, { groups: { web: "alpha" } });
+    failOver(one, 100);
+    expect(one.told(1000, { silent: ["alpha"] })).toEqual([
+      expect.stringContaining("nginx failed on bravo; then alpha went offline: "),
+    ]);
+  });
+
+  it.each(["alpha was lost", "alpha is dead"])("reads the fault of 1.2 that says %j", (fault) => {
+    const groups = [{ name: "web", track: [{ atMs: 0, nodes: [], fault }] }];
+    expect(v.parse(NodeHistory, { version: 1, members: [], watch: [], groups, jobs: [] })).toMatchObject({
+      groups: [{ track: [{ fault: "alpha went offline", offlineNode: "alpha" }] }],
+    });
   });
 
   it("gives no length to an outage that is not over", () => {
@@ -399,7 +430,7 @@ a alpha, b bravo, ! not served
 
 2026-03-02 22:16:40  update    an update is done; 2 moves, no gap
 2026-03-02 22:33:20  drill     a drill of web (kill-daemon) has passed; its client saw a gap of 6.1 s
-2026-03-02 22:50:00  failover  alpha was lost: web moved to bravo; not served for 6 s
+2026-03-02 22:50:00  failover  alpha went offline: web moved to bravo; not served for 6 s
 `);
     expect(read(4000, { from: 3500 })).toMatchObject({
       marks: [],

@@ -1,7 +1,14 @@
 // Finds what happened in a period: one mark for each update, each drill, and each failure or move, however many groups it has changed.
 import { firstOnes } from "@systole/core";
 import { durationText } from "@systole/core/ports";
-import { type Change, NO_DAEMON, type Period, SEAM_MS } from "@systole/core/spans";
+import {
+  ALL_IN_STANDBY,
+  type Change,
+  NO_DAEMON,
+  offlineFault,
+  type Period,
+  SEAM_MS,
+} from "@systole/core/spans";
 import { groupBy } from "@systole/daemon/internal/host";
 import type { Action, Job } from "./node-history.js";
 
@@ -13,7 +20,7 @@ export interface Mark extends Period {
   readonly kind: "failover" | "outage" | "move" | "update" | "drill";
   /** Of an update or a drill; see `Job`. */
   readonly result?: string;
-  /** Of a `move`: who has asked for it. Absent: no operator has, or the user is not known. */
+  /** Of a `move`, or an outage because of a standby: who has asked for it. Absent: no operator has, or the user is not known. */
   readonly user?: string;
   readonly text: string;
   /** The groups that it has changed, and that of a drill. */
@@ -30,7 +37,9 @@ export function marksOf(
 ): readonly Mark[] {
   const ofJobs = new Map(jobs.map((job): [Job, Change[]] => [job, []]));
   const others: Mark[] = [];
-  for (const together of simultaneous(changes)) {
+  // That clients cannot reach a group is an outage of its own, also right after a switchover.
+  const kinds = [...groupBy(changes, ({ ranOn }) => ranOn === undefined)];
+  for (const together of kinds.flatMap(([, those]) => simultaneous(those))) {
     const mark = markOf(together, period);
     // A failure is part of a drill, but not of an update.
     const job = jobs.find(
@@ -78,7 +87,8 @@ function withUser(mark: Mark, actions: readonly Action[]): Mark {
   const action = actions
     .filter(({ fromMs, toMs = fromMs }) => fromMs - SEAM_MS <= mark.fromMs && mark.fromMs <= toMs + SEAM_MS)
     .toSorted((one, other) => Math.abs(one.fromMs - mark.fromMs) - Math.abs(other.fromMs - mark.fromMs))[0];
-  if (mark.kind !== "move" || action === undefined) return mark;
+  const isAsked = mark.kind === "move" || mark.changes.some(({ fault }) => fault === ALL_IN_STANDBY);
+  if (!isAsked || action === undefined) return mark;
   return { ...mark, user: action.user, text: `${mark.text}; requested by ${action.user}` };
 }
 
@@ -92,7 +102,11 @@ function markOf(changes: readonly Change[], period: Period): Mark {
   const outcomes = outcomesOf(changes);
   const hasMoved = changes.some(({ from, to }) => from.length > 0 && to.some((node) => !from.includes(node)));
   return {
-    kind: !isFailure ? "move" : hasMoved && fault !== NO_DAEMON ? "failover" : "outage",
+    kind: !isFailure
+      ? "move"
+      : hasMoved && fault !== NO_DAEMON && fault !== ALL_IN_STANDBY
+        ? "failover"
+        : "outage",
     fromMs: changes[0]?.fromMs ?? 0,
     toMs: changes.reduce((last, { toMs }) => Math.max(last, toMs), 0),
     text: `${fault === undefined ? "" : `${fault}: `}${outcomes}; ${isOngoing ? "the outage is not over" : costOf(changes)}`,
@@ -126,10 +140,13 @@ export function jobMark(job: Job, changes: readonly Change[], period: Period): M
   };
 }
 
-/** The first fault, and the loss of a node that has followed it. */
+/** The first fault, and each node that went offline afterwards. */
 function faultsIn(changes: readonly Change[]): string | undefined {
-  const [first, ...later] = new Set(changes.flatMap(({ fault }) => fault ?? []));
-  return first && [first, ...later.filter((fault) => fault.endsWith(" was lost"))].join("; then ");
+  const first = changes.find(({ fault }) => fault !== undefined);
+  const later = new Set(
+    changes.flatMap(({ offlineNode: node }) => (node === first?.offlineNode ? [] : (node ?? []))),
+  );
+  return first && [first, ...[...later].map(offlineFault)].map(({ fault }) => fault).join("; then ");
 }
 
 function groupsIn(changes: readonly Change[]): readonly string[] {
@@ -157,7 +174,10 @@ function outcomesOf(changes: readonly Change[]): string {
   return firstOnes(said).join(", ");
 }
 
-function outcomeOf({ from, to, twiceMs }: Change): string {
+function outcomeOf({ from, to, twiceMs, ranOn }: Change): string {
+  if (ranOn !== undefined && [...from, ...to].every((node) => ranOn.includes(node)))
+    return `kept running on ${ranOn.join(" and ")}`;
+  if (to.length === 0 && ranOn !== undefined) return `moved to ${ranOn.join(" and ")}`;
   if (to.length === 0) return twiceMs > 0 ? "ran twice" : "stopped";
   if (from.length === 0) return `started on ${to.join(" and ")}`;
   if (to.some((node) => !from.includes(node))) return `moved to ${to.join(" and ")}`;

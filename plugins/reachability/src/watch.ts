@@ -1,7 +1,7 @@
 // The daemon's task and service. It examines the groups that this node serves when they arrive, when a peer comes, and every minute. It remembers
 // where each answers, and tells the peers. A failure becomes a problem only when it has lasted.
 import { isSameData } from "@systole/core";
-import { typed } from "@systole/core/events";
+import { logEvent, newEvent, typed } from "@systole/core/events";
 import { errorText, type GroupView } from "@systole/core/ports";
 import * as v from "valibot";
 import {
@@ -89,6 +89,8 @@ class Watch implements DaemonTask {
   private readonly findings = new Map<string, Finding>();
   /** The groups whose ports are taken as the next look finds them. */
   private readonly accepted = new Set<string>();
+  /** The groups that the event log has as unreachable. */
+  private readonly logged = new Set<string>();
   private readonly movingOn: MovingOn;
   private told: unknown;
   private startedMs = -Infinity;
@@ -224,6 +226,18 @@ class Watch implements DaemonTask {
     return missed.length > 0 ? wholeAtMs : this.context.machine.clock.wallMs();
   }
 
+  /** The history takes the beginning and the end of the outage from these events. */
+  private logChange(group: string): void {
+    const [{ log, machine }, finding] = [this.context, this.findings.get(group)];
+    if (finding?.verdict.reason === undefined) {
+      if (this.logged.delete(group)) logEvent(log, newEvent("group.unreachable-ended", { group }));
+    } else if (isConfirmed(finding) && !this.logged.has(group)) {
+      this.logged.add(group);
+      const forMs = Math.round(machine.clock.nowMs() - finding.sinceMs);
+      logEvent(log, newEvent("group.unreachable", { group, forMs, reason: finding.verdict.reason }));
+    }
+  }
+
   private async tellPeers(): Promise<void> {
     const known = knownPortsOf(this.context).all();
     if (Object.keys(known).length === 0 || isSameData(known, this.told)) return;
@@ -265,6 +279,7 @@ class Watch implements DaemonTask {
     const lastMs = ({ key }: GroupView): number => this.findings.get(key)?.atMs ?? 0;
     const due = served.toSorted((one, other) => lastMs(one) - lastMs(other)).slice(0, GROUPS_AT_ONCE);
     await Promise.all(due.map((group) => this.examine(group)));
+    for (const key of this.logged.union(keys)) this.logChange(key);
     await this.tellPeers();
     const isFresh = this.context.machine.clock.nowMs() - this.startedMs < FIRST_PORTS_MS;
     const awaitsPorts = (key: string): boolean => {

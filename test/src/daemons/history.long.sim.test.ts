@@ -46,3 +46,21 @@ it("calls it an outage when a service is found dead at the end of maintenance", 
     expect.stringMatching(/^(outage|failover): /),
   ]);
 });
+
+it.each([
+  ["init", () => daemons(2)],
+  ["heartbeat's files", () => startedWith(HEARTBEAT_FILES)],
+])("calls it an outage when all nodes of a cluster from %s are in standby", async (_, start) => {
+  const cluster = await start();
+  for (const line of ["node standby alpha", "node standby bravo", "node online alpha"]) {
+    await cluster.pass(10_000);
+    await cluster.alpha.must(line);
+  }
+  await cluster.pass(3000);
+  expect((await marksOn(cluster.bravo)).slice(-2)).toEqual([
+    expect.stringMatching(/^move: .* moved to bravo; no gap/),
+    expect.stringMatching(
+      /^outage: all online nodes were in standby: .* not served for 10.*; requested by root$/,
+    ),
+  ]);
+});

@@ -1,4 +1,5 @@
 // Peers ask the address as a client would. Two nodes are the harder case, because the former node cannot ask while it drains.
+import type { Mark } from "@systole/history/port";
 import { expect, it } from "vitest";
 import type { SimulatedMachine } from "./machine/machine.js";
 import { applyKeys, joinedWith, refusal, startDaemon, untilProblems, untilServedBy } from "./operating.js";
@@ -77,6 +78,40 @@ it.each([2, 3])(
     await expectBack();
   },
 );
+
+it("the history has the time in which a firewall keeps clients from a group", async () => {
+  const cluster = await joinedWith(2);
+  const { alpha, bravo, lan } = cluster;
+  const marks = async (): Promise<readonly Mark[]> => (await ask(bravo, "history")).marks;
+  for (const machine of cluster.machines) listenOn(machine, [80]);
+  await alpha.must("restart nginx");
+  await cluster.pass(30_000);
+  const { length } = await marks();
+  const open = lan.drop((_from, to, port) => to === "alpha" && port === "tcp/80");
+  await untilProblems(cluster, ["group-unreachable"]);
+  const said = `clients could not reach web, because bravo gets no connection to ${ADDRESS} on port 80: web kept running on alpha`;
+  expect((await marks()).slice(length)).toMatchObject([
+    { kind: "outage", text: `${said}; the outage is not over` },
+  ]);
+
+  await cluster.pass(30_000);
+  open();
+  await untilProblems(cluster, []);
+  await cluster.pass(60_000);
+  const ended = (await marks()).slice(length);
+  expect(ended).toMatchObject([{ kind: "outage", text: saying(`${said}; not served for`) }]);
+  expect(ended[0]?.changes[0]?.unservedMs).toBeGreaterThanOrEqual(36_000);
+  expect(ended[0]?.changes[0]?.unservedMs).toBeLessThan(50_000);
+
+  // An outage ends with its daemon, because the next one reports no end.
+  const openAgain = lan.drop((_from, to, port) => to === "alpha" && port === "tcp/80");
+  await untilProblems(cluster, ["group-unreachable"]);
+  await cluster.pass(1000);
+  openAgain();
+  await alpha.must("restart-daemon");
+  await cluster.pass(30_000);
+  expect((await marks()).at(-1)?.text).toContain(`${said}; not served for`);
+});
 
 it("a group moves on, once to each node, when its node has stopped and peers do not reach it on the next", async () => {
   const cluster = await joinedWith(3);

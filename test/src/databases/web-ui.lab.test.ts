@@ -81,7 +81,7 @@ describeInLab("the web UI with PostgreSQL", { timeout: 180_000 }, () => {
     await textOf(page.locator("h1")).toMatch(/ served\.$/);
     await native.lab.inject({ kind: "isolate", node: "bravo" });
     await textOf(region("In the last day")).toMatch(
-      /1 failover[^]*bravo was lost.* moved to (alpha|charlie)/,
+      /1 failover[^]*bravo went offline.* moved to (alpha|charlie)/,
     );
     await textOf(region("Nodes")).toMatch(/bravo\s+offline/);
   });

@@ -233,7 +233,7 @@ describeInLab("the web UI on a wall, after a night", { tags: "soak" }, () => {
 
   it("tells the update, the drill and the failover on its first screen, with all groups and nodes", async () => {
     await happened().toContain("1 failover, 1 update, 1 drill\n");
-    await happened().toMatch(/alpha was lost: .*moved to .*; not served for up to [\d.]+ s/);
+    await happened().toMatch(/alpha went offline: .*moved to .*; not served for up to [\d.]+ s/);
     await textOf(page.locator("main")).toMatch(/60 of 60 served[^]*2 of 3 online/);
     await textOf(region("Updates and checks")).toMatch(
       /update\s.*done[^]*drill\s.*passed[^]*files of web[^]*Doctor\s+\d/,
