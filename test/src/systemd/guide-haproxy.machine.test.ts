@@ -150,7 +150,7 @@ systole sync web && systemctl reload haproxy && systole apply && systole ban web
     await restore(charlie);
     await expect.poll(() => charlie.must("systole status --json"), PATIENCE).toContain("compare the keys");
     // A test can restore a machine within deadtime, and alpha cannot read that it stops.
-    await expect.poll(() => alpha.must("systole status"), PATIENCE).toMatch(/charlie +dead/);
+    await expect.poll(() => alpha.must("systole status"), PATIENCE).toMatch(/charlie +offline/);
     expect(await guide.type("keys")).toContain("charlie has joined");
     await allHealthy();
   });
@@ -160,7 +160,7 @@ systole sync web && systemctl reload haproxy && systole apply && systole ban web
     await backUp(alpha);
     await Promise.all([bravo.cutPower(), charlie.cutPower()]);
     await restore(alpha);
-    await expect.poll(() => alpha.must("systole status"), PATIENCE).toMatch(/bravo +dead.*charlie +dead/s);
+    await expect.poll(() => alpha.must("systole status"), PATIENCE).toMatch(/bravo +offline.*charlie +offline/s);
     await new Guide("replace-a-machine.md", all).type("two");
     await expect(visitors.servedBy("alpha")).resolves.toBeUndefined();
   });

@@ -79,7 +79,7 @@ export function earlyClaim(
 function afterDeath(former: string, world: World): NewClaim | undefined {
   if (peerOf(world, former)?.state !== "dead") return undefined;
   if (world.suspects?.get(former)?.answers !== true)
-    return { owner: world.self, why: because("node-lost", [former], `${former} was lost`) };
+    return { owner: world.self, why: because("node-lost", [former], `${former} is offline`) };
   return givenBack(former, "answered for it again", world);
 }
 
