@@ -17,9 +17,26 @@ import type { DaemonContext } from "@systole/daemon/internal";
 import { plainAddress } from "./listeners.js";
 import { isProbed } from "./settings.js";
 
-import { MAX_PROBED, NOT_REACHED, type Observation, Probed, type Target } from "./verdict.js";
+import { GroupTarget, MAX_PROBED, type Observation, Probed, Target } from "./verdict.js";
 
 const PEERS = 2;
+/** @limit Resources: Virtual IPs of a node that its peers probe every 3 s. The others follow in turn. */
+export const TARGETS_AT_ONCE = 128;
+
+/** Answered with a `Probed` for each target. */
+export const ProbeQuestion = v.variant("ask", [
+  v.object({
+    ask: v.literal("probe"),
+    group: v.string(),
+    targets: v.pipe(v.array(Target), v.maxLength(MAX_PROBED)),
+  }),
+  /** The result is `unknown` for a group whose clients the peer may not reach itself. */
+  v.object({
+    ask: v.literal("probe-groups"),
+    targets: v.pipe(v.array(GroupTarget), v.maxLength(TARGETS_AT_ONCE)),
+  }),
+]);
+type ProbeQuestion = v.InferOutput<typeof ProbeQuestion>;
 
 /** The addresses from which this node has had an answer. */
 const reached = oncePerProcess(() => new Set<string>());
@@ -43,40 +60,63 @@ export function opensAtStart(group: string, model: ClusterModel): boolean {
   return agents.length > 0 && agents.every((agent) => SERVICE_AGENTS.includes(agent));
 }
 
+const hasObstacle = ({ obstacles = [] }: GroupView, peer: string): boolean =>
+  obstacles.some(({ node }) => node === peer);
+
+/** The peers to ask about a group, the best first. One with an obstacle may have lost its link to the clients. */
+export function peersFor(group: GroupView, living: readonly string[], first?: string): readonly string[] {
+  const rank = (peer: string): number => (hasObstacle(group, peer) ? 2 : Number(peer !== first));
+  return living.toSorted((one, other) => rank(one) - rank(other)).slice(0, PEERS);
+}
+
+/** One entry for each target. Undefined: the peer does not say. */
+export async function probedBy(
+  peer: string,
+  question: ProbeQuestion,
+  { call }: DaemonContext,
+): Promise<readonly Probed[] | undefined> {
+  const answer = await call(peer, "reachability", question, { timeoutMs: PROBE_MS + 1500 });
+  const probed = checked(answer, v.array(Probed));
+  return probed.ok ? probed.value : undefined;
+}
+
 /** By peer: one entry for each target. `first`: the peer to ask before the others. */
 export async function probedByPeers(
-  { key: group, obstacles = [] }: GroupView,
+  group: GroupView,
   targets: readonly Target[],
   context: DaemonContext,
   first?: string,
 ): Promise<Observation["probed"]> {
-  // A peer that could not serve the group may have lost its link to the clients.
-  const fit = livingPeers(context.handle.status())
-    .filter((name) => !obstacles.some(({ node, reason }) => node === name && !reason.startsWith(NOT_REACHED)))
-    .toSorted((one, other) => Number(other === first) - Number(one === first));
-  const question = { ask: "probe", group, targets };
   const answers = await Promise.all(
-    fit
-      .slice(0, PEERS)
-      .map((peer) => context.call(peer, "reachability", question, { timeoutMs: PROBE_MS + 1500 })),
+    peersFor(group, livingPeers(context.handle.status()), first).map(async (peer) => {
+      // Version 1.2 knows only `probe`, and answers it whatever its obstacle is.
+      const question: ProbeQuestion = hasObstacle(group, peer)
+        ? { ask: "probe-groups", targets: targets.map((one) => ({ ...one, group: group.key })) }
+        : { ask: "probe", group: group.key, targets: [...targets] };
+      const probed = await probedBy(peer, question, context);
+      return probed === undefined ? [] : [[peer, probed] as const];
+    }),
   );
-  const valid = answers.map((one) => checked(one, v.array(Probed)));
-  return new Map(valid.flatMap((one) => (one.ok ? [[one.node, one.value]] : [])));
+  return new Map(answers.flat());
 }
 
-/** Asks only the addresses that the group and the nodes have in this node's configuration. One that this node has itself, as while it drains, would answer from here. */
+/**
+ * Asks only the addresses that the groups and the nodes have in this node's configuration. One that this node has itself, as while it drains, would answer
+ * from here. `unfit`: the groups about which this node cannot tell.
+ */
 export function probeAll(
   machine: Machine,
-  group: string,
-  targets: readonly Target[],
+  targets: readonly GroupTarget[],
   model: ClusterModel,
+  unfit: readonly string[] = [],
 ): Promise<Probed[]> {
   const own = Object.values(machine.system.interfaces()).flatMap((held = []) => held);
-  const configured = [...addressesOf(group, model), ...Object.values(model.nodeAddresses ?? {}).flat()];
-  const allowed = configured.filter((address) => !own.some((one) => one.address === address));
+  const ofNodes = Object.values(model.nodeAddresses ?? {}).flat();
   return Promise.all(
-    targets.map(async ({ address, ports }): Promise<Probed> => {
-      if (!allowed.includes(address)) return { results: ["unknown"], isDirect: false };
+    targets.map(async ({ group, address, ports }): Promise<Probed> => {
+      const isConfigured = ofNodes.includes(address) || addressesOf(group, model).includes(address);
+      if (!isConfigured || unfit.includes(group) || own.some((one) => one.address === address))
+        return { results: ["unknown"], isDirect: false };
       const isDirect = reached(machine).has(address) || isInNetworkOf(own, address);
       const pending = ports.map((port) => machine.sockets.probe(address, port));
       // Other ports may be behind a firewall, and take all the time.

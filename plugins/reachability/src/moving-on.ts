@@ -4,7 +4,7 @@ import { advised } from "@systole/core/command-lines";
 import { isInCloud } from "@systole/daemon/internal/host";
 import type { DaemonContext } from "@systole/daemon/internal";
 import { knownPortsOf } from "./known-ports.js";
-import { NOT_REACHED, type ReachResult } from "./verdict.js";
+import type { ReachResult } from "./verdict.js";
 
 /** Longer than a switchover takes to go back. The network of a cloud may take its time to follow an address. */
 const AFTER_MS = { usual: 10_000, inCloud: 60_000 } as const;
@@ -27,9 +27,13 @@ export class MovingOn {
       return;
     this.reasons.set(
       group,
-      `${NOT_REACHED} (${reason}), which counts until ${advised`systole cleanup ${group}`}`,
+      `it was not reachable there (${reason}), which counts until ${advised`systole cleanup ${group}`}`,
     );
     this.publish();
+  }
+
+  has(group: string): boolean {
+    return this.reasons.has(group);
   }
 
   forget(groups: readonly string[] = [...this.reasons.keys()]): void {

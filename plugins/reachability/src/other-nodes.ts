@@ -1,18 +1,11 @@
 // Probes the known ports of a group on other nodes: on an owner that is unreachable, and on the warm standby before it is needed.
 import { specOf } from "@systole/core";
 import type { GroupView } from "@systole/core/ports";
-import * as v from "valibot";
-import {
-  checked,
-  groupOfMember,
-  newAlert,
-  pause,
-  PROBE_MS,
-  writtenMembers,
-} from "@systole/daemon/internal/host";
+import { groupOfMember, newAlert, pause, PROBE_MS, writtenMembers } from "@systole/daemon/internal/host";
 import type { Alert, DaemonContext } from "@systole/daemon/internal";
+import { probedBy } from "./examine.js";
 import { knownPortsOf } from "./known-ports.js";
-import { MAX_PROBED, Probed } from "./verdict.js";
+import { MAX_PROBED } from "./verdict.js";
 
 /** Whether a service answers at the address of this resource, which this node does not have. A refusal proves nothing: a router may have sent it. */
 export async function answersOnPorts(
@@ -45,10 +38,9 @@ export async function standbyAlert(
   const results = await Promise.all(known.map((port) => context.machine.sockets.probe(theirs, port)));
   const closed = known.filter((_, at) => results[at] !== "open" && results[at] !== "unknown");
   if (closed.length === 0) return undefined;
-  const question = { ask: "probe", group, targets: closed.map((port) => ({ address: ours, ports: [port] })) };
-  const answer = await context.call(node, "reachability", question, { timeoutMs: PROBE_MS + 1500 });
-  const here = checked(answer, v.array(Probed));
-  const ports = closed.filter((_, at) => here.ok && here.value[at]?.results.includes("open") === true);
+  const targets = closed.map((port) => ({ address: ours, ports: [port] }));
+  const here = await probedBy(node, { ask: "probe", group, targets }, context);
+  const ports = closed.filter((_, at) => here?.[at]?.results.includes("open") === true);
   if (ports.length === 0) return undefined;
   return newAlert("warm-unreachable", [group], { group, node, owner: self, ports: ports.join(", ") });
 }

@@ -16,8 +16,6 @@ import { FIRST_RANDOM_PORT, type Listener } from "./listeners.js";
 
 /** @limit Resources: Addresses of a group, and ports of each, that peers probe. Further ones are not probed. */
 export const MAX_PROBED = 8;
-/** How the obstacle begins that follows from the verdict `unreachable`. */
-export const NOT_REACHED = "it was not reachable there";
 /** `discard`, on which nothing listens. */
 const CLOSED_PORT = 9;
 
@@ -26,6 +24,9 @@ export const Target = v.object({
   ports: v.pipe(v.array(v.number()), v.maxLength(MAX_PROBED)),
 });
 export type Target = v.InferOutput<typeof Target>;
+
+export const GroupTarget = v.object({ ...Target.entries, group: v.string() });
+export type GroupTarget = v.InferOutput<typeof GroupTarget>;
 
 /** One result for each port. `isDirect`: the peer is in the network of the address, or has reached it before. */
 export const Probed = v.object({ results: v.array(v.picklist(PROBE_RESULTS)), isDirect: v.boolean() });
@@ -76,6 +77,9 @@ export function targetsOf({ addresses, listeners }: Pick<Observation, "addresses
     return { address, ports: ports.length > 0 ? ports : [CLOSED_PORT] };
   });
 }
+
+/** Whether a service listens on the ports of this target. */
+export const isOfService = ({ ports }: Target): boolean => ports[0] !== CLOSED_PORT;
 
 const SAME_FILES = "Run `systole diff`, and give the service the same configuration on all nodes.";
 const SWITCH_OFF = "If only the other nodes are kept out, set `reachability: off`.";
@@ -141,17 +145,20 @@ interface Failure {
   readonly isAbsent: boolean;
 }
 
+/** Whether one peer's results speak against a target. */
+export function hasFailed(target: Target, { results, isDirect }: Probed): boolean {
+  if (!isDirect || results.includes("open")) return false;
+  return results.includes("absent") || (isOfService(target) && !results.includes("unknown"));
+}
+
 /** One peer with an answer is enough. */
 function judged(target: Target, at: number, { probed }: Observation): "reached" | "unknown" | Failure {
-  const isClosed = target.ports[0] === CLOSED_PORT;
+  const isClosed = !isOfService(target);
   const answers = [...probed].flatMap(([peer, all]) =>
     all.slice(at, at + 1).map((one) => ({ peer, ...one })),
   );
   if (answers.some(({ results }) => results.includes("open") || (isClosed && results.includes("refused"))))
     return "reached";
-  const failed = answers.find(
-    ({ results, isDirect }) =>
-      isDirect && (results.includes("absent") || (!isClosed && !results.includes("unknown"))),
-  );
+  const failed = answers.find((one) => hasFailed(target, one));
   return failed ? { peer: failed.peer, target, isAbsent: failed.results.includes("absent") } : "unknown";
 }

@@ -1,5 +1,5 @@
-// The daemon's task and service. It examines the groups that this node serves when they arrive, when a peer comes, and every minute. It remembers
-// where each answers, and tells the peers. A failure becomes a problem only when it has lasted.
+// The daemon's task and service. It examines the groups that this node serves when they arrive, when a peer comes, when a quick probe
+// fails, and every minute. It remembers where each answers, and tells the peers. A failure becomes a problem only when it has lasted.
 import { isSameData } from "@systole/core";
 import { typed } from "@systole/core/events";
 import { errorText, type GroupView } from "@systole/core/ports";
@@ -13,19 +13,21 @@ import {
   writtenMembers,
 } from "@systole/daemon/internal/host";
 import type { Alert, DaemonContext, DaemonTask, Service } from "@systole/daemon/internal";
-import { addressesOf, probeAll, probedByPeers, opensAtStart } from "./examine.js";
+import { addressesOf, probeAll, probedByPeers, opensAtStart, ProbeQuestion } from "./examine.js";
 import { AllKnown, knownPortsOf } from "./known-ports.js";
 import { hasUnixSocket } from "./listeners.js";
 import { MovingOn } from "./moving-on.js";
 import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
 import { answersOnPorts, standbyAlert } from "./other-nodes.js";
+import { QuickProbes, type Watched } from "./quick-probes.js";
 import { silencesOf } from "./silences.js";
-import { MAX_PROBED, Target, type ReachResult, verdictOf, targetsOf } from "./verdict.js";
+import { isOfService, type ReachResult, verdictOf, targetsOf } from "./verdict.js";
 
-const PAUSES_MS = { settle: 1000, doubt: 4000, usual: 60_000 } as const;
+/** `round` and two probes that time out are the 10 s in which a blocked port is found. `routine`: between examinations of groups that are not in doubt. */
+const PAUSES_MS = { settle: 1000, round: 3000, routine: 60_000 } as const;
 /** How long a failure must last. A service may take longer to open its first socket. */
 export const CONFIRM_MS = { unreachable: 6000, starting: 60_000 } as const;
-/** @limit Resources: Groups of a node that are probed at one time. The others follow in turn. */
+/** @limit Resources: Groups of a node whose sockets are examined at one time. The others follow in turn. */
 export const GROUPS_AT_ONCE = 16;
 
 /** @limit Resources: Ports of a group that are remembered. Further ones are not missed. */
@@ -34,12 +36,7 @@ const MAX_KNOWN = 32;
 const FIRST_PORTS_MS = 20_000;
 
 const Question = v.variant("ask", [
-  /** Answered with a `Probed` for each target. */
-  v.object({
-    ask: v.literal("probe"),
-    group: v.string(),
-    targets: v.pipe(v.array(Target), v.maxLength(MAX_PROBED)),
-  }),
+  ...ProbeQuestion.options,
   /** The caller's `known` ports. Or the groups, as keys of `ports`, that an operator cleans up. */
   v.object({
     ask: v.literal("note"),
@@ -63,9 +60,14 @@ export const reachabilityService: Service<ReachabilityQuestion> = {
   input: Question,
   forReaders: () => false,
   async answer(question, context) {
-    if (question.ask === "probe")
-      return probeAll(context.machine, question.group, question.targets, context.model());
+    const { machine, model } = context;
+    if (question.ask === "probe") {
+      const targets = question.targets.map((one) => ({ ...one, group: question.group }));
+      return probeAll(machine, targets, model());
+    }
     const watch = watchOf(context);
+    if (question.ask === "probe-groups")
+      return probeAll(machine, question.targets, model(), watch.unfitFor());
     if (question.ask === "note") return watch.note(question) ?? null;
     return watch.verdictOf(question);
   },
@@ -73,7 +75,7 @@ export const reachabilityService: Service<ReachabilityQuestion> = {
 
 export const watchOf: (context: DaemonContext) => Watch = oncePerDaemon((context) => new Watch(context));
 
-interface Finding {
+interface Finding extends Omit<Watched, "group"> {
   /** When no known port was missing, by the wall clock. */
   readonly wholeAtMs: number;
   readonly verdict: ReachResult;
@@ -89,7 +91,10 @@ class Watch implements DaemonTask {
   private readonly findings = new Map<string, Finding>();
   /** The groups whose ports are taken as the next look finds them. */
   private readonly accepted = new Set<string>();
+  /** By group: when a quick probe began that has failed. The next examination takes it. */
+  private readonly failedMs = new Map<string, number>();
   private readonly movingOn: MovingOn;
+  private readonly quickProbes: QuickProbes;
   private told: unknown;
   private startedMs = -Infinity;
   private wake = new AbortController();
@@ -98,6 +103,7 @@ class Watch implements DaemonTask {
 
   constructor(private readonly context: DaemonContext) {
     this.movingOn = new MovingOn(context);
+    this.quickProbes = new QuickProbes(context);
     context.handle.problemSources.add(({ self, policy }) =>
       [...this.findings].flatMap(([group, finding]) =>
         finding.fault &&
@@ -148,6 +154,14 @@ class Watch implements DaemonTask {
     );
   }
 
+  /** The groups whose clients this node may not reach. The obstacle of a group that has moved on says nothing about that. */
+  unfitFor(): readonly string[] {
+    const { self, policy } = this.context.handle.status();
+    return policy.groups.flatMap(({ key, obstacles = [] }) =>
+      obstacles.some(({ node }) => node === self) && !this.movingOn.has(key) ? key : [],
+    );
+  }
+
   private served(): readonly GroupView[] {
     const { self, policy } = this.context.handle.status();
     return policy.groups.filter(
@@ -170,10 +184,11 @@ class Watch implements DaemonTask {
       opensAtStart: opensAtStart(key, model),
       former,
     };
-    const verdict = verdictOf({
-      ...seen,
-      probed: await probedByPeers(group, targetsOf(seen), this.context, by),
-    });
+    const targets = targetsOf(seen);
+    const probed = await probedByPeers(group, targets, this.context, by);
+    const verdict = verdictOf({ ...seen, probed });
+    const [reachedBy] =
+      [...probed].find(([, all]) => all.some(({ results }) => results.includes("open"))) ?? [];
     const missing = open.missing.filter((port) => former?.ports.includes(port));
     const words = { group: key, node: seen.node };
     const { reason, advice = "" } = verdict;
@@ -190,12 +205,16 @@ class Watch implements DaemonTask {
     const [before, atMs] = [this.findings.get(key), this.context.machine.clock.nowMs()];
     const sinceMs = before?.verdict.state === verdict.state ? before.sinceMs : atMs;
     this.movingOn.judge(key, verdict, atMs - sinceMs);
+    const faultSinceMs = before?.fault?.sinceMs ?? this.failedMs.get(key) ?? atMs;
+    this.failedMs.delete(key);
     this.findings.set(key, {
+      targets: reason === undefined ? targets.filter(isOfService) : [],
+      reachedBy,
       verdict,
       sinceMs,
       wholeAtMs,
       atMs,
-      ...(alert && { fault: { alert, sinceMs: before?.fault?.sinceMs ?? atMs } }),
+      ...(alert && { fault: { alert, sinceMs: faultSinceMs } }),
     });
     return verdict;
   }
@@ -235,45 +254,60 @@ class Watch implements DaemonTask {
   }
 
   private async run(): Promise<void> {
+    const { clock } = this.context.machine;
     const { signal } = this.stopping;
-    for (;;) {
-      await pause(this.context.machine.clock, PAUSES_MS.settle, signal);
-      if (signal.aborted) return;
-      this.wake = new AbortController();
-      const hasDoubt = await this.round().catch((error: unknown) =>
+    for (let routineMs = -Infinity; !signal.aborted;) {
+      const isRoutine = this.wake.signal.aborted || clock.nowMs() >= routineMs;
+      if (isRoutine) {
+        await pause(clock, PAUSES_MS.settle, signal);
+        if (signal.aborted) return;
+        this.wake = new AbortController();
+        routineMs = clock.nowMs() + PAUSES_MS.routine;
+      }
+      await this.round(isRoutine).catch((error: unknown) =>
         this.context.log.error("daemon.service.failed", {
           service: "reachability",
           reason: errorText(error),
         }),
       );
-      if (!signal.aborted)
-        await pause(
-          this.context.machine.clock,
-          hasDoubt ? PAUSES_MS.doubt : PAUSES_MS.usual,
-          this.wake.signal,
-        );
+      await pause(clock, this.findings.size > 0 ? PAUSES_MS.round : PAUSES_MS.routine, this.wake.signal);
     }
   }
 
-  /** Resolves to whether a group needs another look soon. */
-  private async round(): Promise<boolean> {
-    const model = this.context.model();
-    const served = this.served().filter(({ key }) => addressesOf(key, model).length > 0);
+  /** Examines the groups that are in doubt. `isRoutine`: also the others. */
+  private async round(isRoutine: boolean): Promise<void> {
+    const served = this.probedGroups();
     const keys = new Set(served.map(({ key }) => key));
-    for (const key of this.findings.keys()) if (!keys.has(key)) this.findings.delete(key);
-    for (const key of this.accepted) if (!keys.has(key)) this.accepted.delete(key);
+    for (const memory of [this.findings, this.accepted, this.failedMs])
+      for (const key of memory.keys()) if (!keys.has(key)) memory.delete(key);
+    const probedMs = this.context.machine.clock.nowMs();
+    const watched = served.flatMap((group) => {
+      const finding = this.findings.get(group.key);
+      return finding === undefined || this.failedMs.has(group.key) ? [] : { ...finding, group };
+    });
+    for (const key of await this.quickProbes.failing(watched)) this.failedMs.set(key, probedMs);
     const lastMs = ({ key }: GroupView): number => this.findings.get(key)?.atMs ?? 0;
-    const due = served.toSorted((one, other) => lastMs(one) - lastMs(other)).slice(0, GROUPS_AT_ONCE);
+    // A group may have left during the probes.
+    const due = this.probedGroups()
+      .filter(({ key }) => isRoutine || this.isInDoubt(key))
+      .toSorted((one, other) => lastMs(one) - lastMs(other))
+      .slice(0, GROUPS_AT_ONCE);
     await Promise.all(due.map((group) => this.examine(group)));
-    await this.tellPeers();
-    const isFresh = this.context.machine.clock.nowMs() - this.startedMs < FIRST_PORTS_MS;
-    const awaitsPorts = (key: string): boolean => {
-      const { of = {} } = knownPortsOf(this.context).of(key) ?? {};
-      return writtenMembers(model, key).some(({ agent, name }) => agent !== "ipaddr" && !of[name]?.length);
-    };
-    return served.some(
-      ({ key }) => !this.findings.has(key) || this.findings.get(key)?.fault || (isFresh && awaitsPorts(key)),
-    );
+    if (isRoutine || due.length > 0) await this.tellPeers();
+  }
+
+  private probedGroups(): readonly GroupView[] {
+    const model = this.context.model();
+    return this.served().filter(({ key }) => addressesOf(key, model).length > 0);
+  }
+
+  private isInDoubt(key: string): boolean {
+    const finding = this.findings.get(key);
+    if (finding === undefined || finding.fault !== undefined || this.failedMs.has(key)) return true;
+    if (this.context.machine.clock.nowMs() - this.startedMs >= FIRST_PORTS_MS) return false;
+    const { of = {} } = knownPortsOf(this.context).of(key) ?? {};
+    const members = writtenMembers(this.context.model(), key);
+    return members.some(({ agent, name }) => agent !== "ipaddr" && !of[name]?.length);
   }
 }
 

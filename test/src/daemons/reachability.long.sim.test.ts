@@ -1,7 +1,15 @@
 // Peers ask the address as a client would. Two nodes are the harder case, because the former node cannot ask while it drains.
 import { expect, it } from "vitest";
 import type { SimulatedMachine } from "./machine/machine.js";
-import { applyKeys, joinedWith, refusal, startDaemon, untilProblems, untilServedBy } from "./operating.js";
+import {
+  applyKeys,
+  joinedWith,
+  refusal,
+  startDaemon,
+  untilProblems,
+  untilServedBy,
+  WEB_AT_HOME,
+} from "./operating.js";
 import { ask, saying } from "./results.js";
 import { ADDRESS } from "./simulated-daemons.js";
 
@@ -90,6 +98,8 @@ it("a group moves on, once to each node, when its node has stopped and peers do 
   await untilServedBy(cluster, "charlie");
   await cluster.pass(120_000);
   expect(cluster.servers()).toEqual(["charlie"]);
+  // Only bravo can tell, whose obstacle is that the group has moved on.
+  expect(JSON.parse((await charlie.systole("status --json")).out).summary.down).toEqual(["web"]);
   startDaemon(alpha);
   await untilServedBy(cluster, "alpha");
   open();
@@ -99,6 +109,37 @@ it("a group moves on, once to each node, when its node has stopped and peers do 
   await untilProblems(cluster, []);
   await charlie.must("move web bravo");
 });
+
+it.each([1, 60])(
+  "a blocked port is an outage within 11 s, and no longer than it lasts: %i groups",
+  async (count) => {
+    const cluster = await joinedWith(3);
+    const { alpha, bravo, lan } = cluster;
+    for (const machine of cluster.machines) listenOn(machine, [80]);
+    await alpha.must("restart nginx");
+    const others = Array.from(
+      { length: count - 1 },
+      (_, n) => `g${n}: { resources: [192.0.2.${100 + n}/24], prefer: [alpha] }`,
+    );
+    await applyKeys(alpha, `groups: { ${[WEB_AT_HOME, ...others].join()} }`);
+    const down = async (): Promise<unknown> =>
+      JSON.parse((await bravo.systole("status --json")).out).summary.down;
+    // Each pause meets the probes in another phase.
+    for (const pauseMs of [40_000, 11_000, 12_000]) {
+      await cluster.pass(pauseMs);
+      const open = lan.drop((_from, to, port) => to === "alpha" && port === "tcp/80");
+      await cluster.pass(11_000);
+      expect(await down()).toEqual(["web"]);
+      open();
+      await cluster.pass(5000);
+      expect(await down()).toEqual([]);
+    }
+    // The other peer still has an answer.
+    lan.drop((from, _to, port) => from === "bravo" && port === "tcp/80");
+    await cluster.pass(20_000);
+    expect(await down()).toEqual([]);
+  },
+);
 
 it("doctor finds a standby node whose firewall blocks the port, unless the active node's does too", async () => {
   const cluster = await joinedWith(3);
