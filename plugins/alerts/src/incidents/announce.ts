@@ -6,6 +6,8 @@
 //   closed   every fault has ended, every group is served, and nothing has come back for `calmMs`
 //
 // Invariant: each message tells the whole incident, so it replaces all earlier ones.
+//
+// The beginning of an outage is never put off. What bounds the messages about a group that flaps is that the end of its outage waits for `calmMs`.
 import { elapsedMs, isLive, isUnserved } from "./correlate.js";
 import { incidentFields, severityOf, type Teller } from "./incident-words.js";
 import { type Incident, type IncidentFields, isOpen, isPresent } from "./ledger.js";
@@ -46,10 +48,12 @@ export function announce(incident: Incident, now: Circumstances): readonly [Inci
 }
 
 function tell(
-  incident: Incident,
+  before: Incident,
   name: Announcement["name"],
   now: Circumstances,
 ): readonly [Incident, Announcement] {
+  const { calmMs, outageCalmMs = calmMs } = before;
+  const incident = severityOf(before) === "critical" ? { ...before, calmMs: outageCalmMs } : before;
   const fields = incidentFields(incident, now);
   const told = { by: now.self, atMs: now.nowMs, marks: marksOf(incident, now.nowMs), fields };
   // Of a closed incident only the subjects are needed.
@@ -60,11 +64,10 @@ function tell(
   ];
 }
 
-/** The first outage of an incident is never put off. */
 function isPausing(incident: Incident, nowMs: number): boolean {
   if (incident.told === undefined) return false;
   const { atMs, fields } = incident.told;
-  if (severityOf(incident) === "critical" && !fields.severities.includes("critical")) return false;
+  if (severityOf(incident) === "critical" && fields.severity !== "critical") return false;
   return elapsedMs(atMs, nowMs) < Math.min(FIRST_PAUSE_MS * 3 ** (fields.number - 1), LONGEST_PAUSE_MS);
 }
 
@@ -82,15 +85,15 @@ function marksOf(incident: Incident, nowMs: number): string[] {
 }
 
 function hasNews(incident: Incident, nowMs: number): boolean {
-  const { told, faults, calmMs } = incident;
+  const { told, faults, calmMs, activeMs } = incident;
   if (told === undefined) return true;
   const marks = marksOf(incident, nowMs);
   if (marks.some((mark) => !told.marks.includes(mark))) return true;
   const isEnding = !faults.some(isPresent);
   const severity = severityOf(incident);
-  // An improvement can wait for the last message, if that comes soon.
+  // If no fault is left, the last message tells that the outage is over.
   if (severity !== told.fields.severity)
-    return severity === "critical" || !isEnding || calmMs > LONGEST_WAIT_MS;
+    return severity === "critical" || (!isEnding && elapsedMs(activeMs, nowMs) >= calmMs);
   const isOver = (mark: string): boolean =>
     mark.startsWith("present ") && !marks.includes(mark.replace("present", "0"));
   return !isEnding && told.marks.some(isOver);

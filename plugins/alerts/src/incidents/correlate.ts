@@ -1,4 +1,5 @@
 // Sorts findings and changes of groups into incidents. Pure. Faults that begin close together are one incident.
+import { LASTING_MS } from "./findings.js";
 import type { GroupChange } from "./group-changes.js";
 import {
   type Effect,
@@ -10,12 +11,15 @@ import {
   isPresent,
 } from "./ledger.js";
 
-const INCIDENT_LIMITS = {
+export const INCIDENT_LIMITS = {
   /** A fault joins an incident that got one within this time. */
   joinMs: 120_000,
   /** The calm that ends an incident. It is four times as long for each recent incident with the same subject. */
   firstCalmMs: 30_000,
   longestCalmMs: 3_600_000,
+  /** The calm after an outage grows only when the subject has had more outages than this within `flappingMs`. */
+  outages: 3,
+  flappingMs: 3_600_000,
   /** Closed incidents are remembered for this long, and this many. */
   rememberMs: 6 * 3_600_000,
   closed: 20,
@@ -53,12 +57,13 @@ export function correlate(before: readonly Incident[], seen: Observation): reado
     )
     .slice(-INCIDENT_LIMITS.closed);
   const open = before.filter(isOpen).map((incident) => withFindings(incident, seen));
-  for (const { state, ...finding } of seen.findings) {
+  for (const { state, ...finding } of [...seen.findings, ...relapsesIn(open, seen)]) {
     const has = (one: Incident): boolean =>
+      mayTake(one, finding) &&
       one.faults.some((fault) => fault.id === finding.id && isLive(fault, one, nowMs));
     if ((state !== "lasting" && state !== "past") || open.some(has)) continue;
     const fault: Fault = { ...finding, times: 1, ...(state === "past" && { endedMs: nowMs }) };
-    const host = hostFor(fault, open, nowMs) ?? newIncident(fault, closed, seen);
+    const host = hostFor(fault, open, nowMs) ?? newIncident(fault, [...closed, ...open], seen);
     const faults = [...host.faults.filter(({ id }) => id !== fault.id), fault];
     if (faults.length > INCIDENT_LIMITS.faults) continue;
     const grown = { ...host, faults, grownMs: nowMs, activeMs: nowMs };
@@ -66,13 +71,32 @@ export function correlate(before: readonly Incident[], seen: Observation): reado
     else open.push(grown);
   }
   const active = open.findLast((one) => mayChangeGroups(one, nowMs));
-  const waitedFor = new Set(
-    open.flatMap(({ effects }) => effects.filter(isUnserved).map(({ group }) => group)),
-  );
+  const waitedFor = unservedIn(open);
   const isNews = ({ group, held, to }: GroupChange): boolean =>
     held === undefined && !waitedFor.has(group) && (to !== undefined || !active || !isToldAsWarning(active));
   const others = seen.changes.filter(isNews);
   return [...closed, ...open.map((one) => withChanges(one, one === active ? others : [], seen))];
+}
+
+function unservedIn(open: readonly Incident[]): ReadonlySet<string> {
+  return new Set(open.flatMap(({ effects }) => effects.filter(isUnserved).map(({ group }) => group)));
+}
+
+/** Groups that are down after a message has called an outage over. The status takes them for moving, which is no finding, for a minute. */
+function relapsesIn(open: readonly Incident[], { changes, nowMs }: Observation): readonly Finding[] {
+  const active = open.findLast((one) => mayChangeGroups(one, nowMs));
+  if (active === undefined || !isToldAsWarning(active) || !hadOutage(active)) return [];
+  const waitedFor = unservedIn(open);
+  return changes
+    .filter(({ to, held, waitedMs }) => to === undefined && held === undefined && waitedMs >= LASTING_MS)
+    .filter(({ group }) => !waitedFor.has(group))
+    .map(({ group }) => ({
+      id: `relapse ${group}`,
+      subject: `group ${group}`,
+      isOutage: true,
+      text: `${group} is down.`,
+      state: "past",
+    }));
 }
 
 /** An incident whose faults have ended stays open for a while, but causes no further moves. */
@@ -88,6 +112,7 @@ function withFindings(incident: Incident, { findings, unheard, nowMs }: Observat
   let { activeMs } = incident;
   const faults = incident.faults.map((fault): Fault => {
     if (!isLive(fault, incident, nowMs) || unheard.includes(fault.node ?? "")) return fault;
+    if (!isPresent(fault) && !mayTake(incident, fault)) return fault;
     const { state, ...finding } = findings.find(({ id }) => id === fault.id) ?? {
       ...fault,
       state: undefined,
@@ -116,10 +141,15 @@ const withoutNumbers = (text: string): string => text.replaceAll(/[\d.]+/g, "");
 /** Its readers know it as a small matter, and may not read its updates. */
 const isToldAsWarning = ({ told }: Incident): boolean => told?.fields.severity === "warning";
 
+const hadOutage = ({ told }: Incident): boolean => told?.fields.severities.includes("critical") === true;
+
+const mayTake = (incident: Incident, { isOutage }: Pick<Fault, "isOutage">): boolean =>
+  !isOutage || !isToldAsWarning(incident);
+
 /** An outage, or the loss of a node, never becomes an update of something smaller. */
 function hostFor(fault: Fault, open: readonly Incident[], nowMs: number): Incident | undefined {
   const isRecent = (atMs: number): boolean => elapsedMs(atMs, nowMs) < INCIDENT_LIMITS.joinMs;
-  const hosts = open.filter((one) => !fault.isOutage || !isToldAsWarning(one));
+  const hosts = open.filter((one) => mayTake(one, fault));
   const isSmaller = (one: Incident): boolean => isLossOfNode(fault) && isToldAsWarning(one);
   return (
     hosts.findLast(
@@ -132,10 +162,14 @@ function hostFor(fault: Fault, open: readonly Incident[], nowMs: number): Incide
 
 function newIncident(
   { subject }: Fault,
-  closed: readonly Incident[],
+  earlier: readonly Incident[],
   { self, nowMs, changes }: Observation,
 ): Incident {
-  const repeats = closed.filter(({ faults }) => faults.some((one) => one.subject === subject)).length;
+  const { firstCalmMs, longestCalmMs, outages, flappingMs } = INCIDENT_LIMITS;
+  const calmMsAfter = (repeats: number): number =>
+    Math.min(firstCalmMs * 4 ** Math.max(0, repeats), longestCalmMs);
+  const alike = earlier.filter(({ faults }) => faults.some((one) => one.subject === subject));
+  const flaps = alike.filter((one) => hadOutage(one) && elapsedMs(one.activeMs, nowMs) < flappingMs);
   // Users have waited before the fault was noticed.
   const waits = changes.flatMap(({ waitedMs, held }) =>
     held === undefined && waitedMs < INCIDENT_LIMITS.joinMs ? waitedMs : [],
@@ -145,7 +179,8 @@ function newIncident(
     beganMs: nowMs - Math.max(0, ...waits),
     grownMs: nowMs,
     activeMs: nowMs,
-    calmMs: Math.min(INCIDENT_LIMITS.firstCalmMs * 4 ** repeats, INCIDENT_LIMITS.longestCalmMs),
+    calmMs: calmMsAfter(alike.filter((one) => !isOpen(one)).length),
+    outageCalmMs: calmMsAfter(flaps.length - outages),
     faults: [],
     effects: [],
     merged: [],

@@ -15,7 +15,7 @@ import { shortened } from "../message.js";
 import { type Finding, type Incident, isOpen, subjectOfNode } from "./ledger.js";
 
 /** A problem counts after this time. An ordinary start or move is over sooner. */
-const LASTING_MS = 10_000;
+export const LASTING_MS = 10_000;
 /** A node may take this long to reboot, or to start after the others. */
 const REBOOT_MS = 15 * 60_000;
 /** An operator may take this long from saving an edit to the end of its `apply`. */
@@ -129,7 +129,7 @@ function ofAlert(alert: StatusProblem, status: NodeStatus, local: Pick<LocalNode
   const { about, level, title, text, advice, on } = alert;
   // To a new daemon, a node that was stopped is a silent one.
   const name = alert.name === "node-stopped" ? "node-silent" : alert.name;
-  const [first = text.replaceAll(/\d+/g, "")] = about;
+  const [first = ""] = about;
   // Every node misses a silent one.
   const node = !local.traitsOf(alert.name).ofCluster && name !== "node-silent" ? status.node : undefined;
   const { subject } = local.traitsOf(name);

@@ -2,7 +2,7 @@
 import { durationText } from "@systole/sdk";
 import { clockText, type ConfiguredCluster, dayText } from "@systole/sdk/daemon";
 import { shortened } from "../message.js";
-import { isUnserved } from "./correlate.js";
+import { INCIDENT_LIMITS, isUnserved } from "./correlate.js";
 import {
   type Effect,
   type Fault,
@@ -73,7 +73,6 @@ function titleOf(incident: Incident, teller: Teller): string {
       ? "all nodes were down"
       : `${shortened(cause, MAX_CLAUSE_CHARACTERS)}${more > 0 ? ` (and ${more} more)` : ""}`;
   if (closedMs !== undefined) return `Resolved: ${what}`;
-  if (isUpdate && !isCritical && causes.length === 0) return "Update: the outage is over";
   const prefix = isCritical ? "Outage: " : told === undefined ? "" : "Update: ";
   const outcome =
     causes.length === 0 ? undefined : outcomeOf(effects.filter(({ held }) => held !== "disabled"));
@@ -99,7 +98,7 @@ function outcomeOf(effects: readonly Effect[]): string | undefined {
 
 function textOf(incident: Incident, teller: Teller): string {
   const { self, cluster, nowMs, service } = teller;
-  const { id, faults, beganMs, closedMs, merged } = incident;
+  const { id, faults, beganMs, calmMs, closedMs, merged } = incident;
   const present = faults.filter(isPresent);
   const endedMs = Math.max(...faults.map((fault) => fault.endedMs ?? nowMs));
   const state =
@@ -113,6 +112,9 @@ function textOf(incident: Incident, teller: Teller): string {
     state,
     wereAllDown(incident, teller)
       ? "Before that, all nodes were down. `systole history` shows for how long."
+      : "",
+    severityOf(incident) === "critical" && calmMs > INCIDENT_LIMITS.firstCalmMs
+      ? `This outage keeps coming back. Its end is reported after ${durationText(calmMs)} without it.`
       : "",
     merged.length > 0 ? "This replaces what the other side of the partition has reported." : "",
     section("What failed", [...present, ...faults].map(faultText)),

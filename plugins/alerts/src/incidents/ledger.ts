@@ -82,6 +82,8 @@ const Incident = v.object({
   activeMs: v.number(),
   /** How long a fault must have ended before it is over. */
   calmMs: v.number(),
+  /** Replaces `calmMs` when a message tells of an outage. Absent: a version before 2.0 has written it. */
+  outageCalmMs: v.optional(v.number()),
   faults: v.array(Fault),
   effects: v.array(Effect),
   merged: v.array(v.string()),

@@ -339,6 +339,22 @@ describe("an outage", () => {
     });
   });
 
+  it("that returns after an update has called it over is a new incident", async () => {
+    problems.set("alpha", [EXPIRED]);
+    await pass(20);
+    show(STARTED);
+    await pass(40);
+    expect(messages.at(-1)?.fields["severity"]).toBe("warning");
+    const count = messages.length;
+    for (let second = 1; second <= 20; second += 1) {
+      show({ unservedMs: second * 1000 });
+      await pass(1);
+    }
+    expect(messages.slice(count)).toMatchObject([
+      { name: "incident.opened", fields: { severity: "critical" } },
+    ]);
+  });
+
   it("ends when the group is disabled, and says so", async () => {
     show({ disabledBy: "web" });
     await pass(MINUTE);
@@ -411,6 +427,53 @@ describe("a lasting problem", () => {
       fields: { text: expect.stringContaining("charlie is offline") },
     });
   });
+});
+
+describe("a blocked port", () => {
+  const words = { group: "web", node: "bravo", reason: "port 443 is blocked", advice: "Open it." };
+  const BLOCKED = newAlert("group-unreachable", ["web"], words);
+  const saysDown = (): boolean =>
+    [...new Map(messages.map((one) => [one.fields["incident"], one.fields["severity"]])).values()].includes(
+      "critical",
+    );
+
+  async function block(seconds: number, thenSeconds: number, others: readonly Alert[] = []): Promise<void> {
+    problems.set("bravo", [BLOCKED, ...others]);
+    await pass(seconds);
+    expect(saysDown()).toBe(true);
+    problems.set("bravo", others);
+    await pass(thenSeconds, thenSeconds > MINUTE ? 5 : 1);
+  }
+
+  it("is resolved after 30 s, whatever the group has been through", async () => {
+    for (let round = 0; round < 2; round += 1) {
+      crash("bravo");
+      await pass(5 * MINUTE, 5);
+    }
+    messages = [];
+    for (let round = 0; round < 4; round += 1) await block(20, 35);
+    const pair = ["incident.opened", "incident.closed"];
+    expect(messages.map(({ name }) => name)).toEqual([...pair, ...pair, ...pair, ...pair]);
+  });
+
+  it.each([
+    [20, []],
+    [35, []],
+    [300, []],
+    [20, [EXPIRED]],
+    [35, [EXPIRED]],
+    [300, [EXPIRED]],
+  ])(
+    "that returns after %i s for an hour is never hidden, and causes few messages: %#",
+    async (seconds, others) => {
+      for (let passed = 0; passed < 60 * MINUTE; passed += 20 + seconds) await block(20, seconds, others);
+      await pass(70 * MINUTE, 60);
+      expect(saysDown()).toBe(false);
+      expect(messages.length).toBeLessThanOrEqual(14);
+      const critical = messages.filter(({ fields }) => fields["severity"] === "critical");
+      expect(new Set(critical.map(({ name }) => name))).toEqual(new Set(["incident.opened"]));
+    },
+  );
 });
 
 describe("a fault that comes back", () => {
