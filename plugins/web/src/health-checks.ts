@@ -1,5 +1,5 @@
 // Answers load balancers and supervisors: 200 for yes, 503 for no, with a reason as JSON.
-import { isProblem } from "@systole/daemon/internal/host";
+import { isProblem, summaryOf } from "@systole/daemon/internal/host";
 import type { Seen } from "./cluster-watch.js";
 import { groupNames, servesHere } from "./metrics.js";
 
@@ -37,22 +37,15 @@ export function readiness({ status }: Seen): HealthAnswer {
   return mode === undefined ? yes(`${node} can run groups`) : no(`${node} is in ${mode}`);
 }
 
-/** `/health`: every group is served, on this node or another, or is moving. Problems without an outage are listed, and do not change the answer. */
+/** `/health`: the first line of the status. As since 1.2, only an outage is a no, and a group that is moving is none yet. */
 export function condition({ status }: Seen): HealthAnswer {
+  const { state, text: reason } = status.summary ?? summaryOf(status);
   const alerts = status.alerts.map(({ level, name, text }) => ({ level, name, text }));
-  const outage = alerts.find((one) => one.level === "outage" || isProblem(one, "group-left-alone"));
-  if (outage !== undefined) return no(outage.text, { alerts });
-  const move = alerts.find((one) => isProblem(one, "group-moving"));
-  if (move !== undefined) return yes(move.text, { alerts });
-  const { summary } = status;
-  if (summary?.state === "not-monitored" || summary?.state === "unknown")
-    return yes(summary.text, { alerts });
-  return yes(
-    alerts.length === 0 ? "every group is served" : "every group is served, but a problem needs an operator",
-    {
-      alerts,
-    },
+  // A daemon of 1.2 calls a stopped group in maintenance no outage.
+  const isDown = alerts.some((one) =>
+    one.level === "outage" ? !isProblem(one, "group-moving") : isProblem(one, "group-left-alone"),
   );
+  return (isDown ? no : yes)(reason, { state, alerts });
 }
 
 /** The name in `/group/NAME`; undefined for other paths. Throws URIError if it is not encoded correctly. */

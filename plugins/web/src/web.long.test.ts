@@ -119,6 +119,35 @@ describe("health checks", () => {
       .toMatchObject({ status: 503, body: expect.stringContaining("in maintenance") as string });
   });
 
+  it("give `/health` the state and the sentence of the status", async () => {
+    await daemon.open(handle);
+    const url = await serve();
+    const served = current;
+    const stopped = sampleStatus({ owner: undefined });
+    const groups = stopped.policy.groups.map((one) => ({ ...one, state: "stopped" as const }));
+    const down = (forMs: number): typeof current => ({
+      ...stopped,
+      policy: { ...stopped.policy, groups, stable: false },
+      unserved: new Map(groups.map(({ key }) => [key, forMs])),
+    });
+    const record = { ...EMPTY_RECORD, maintenance: "cluster" as const };
+    for (const [status, code, state] of [
+      [served, 200, "served"],
+      [down(2000), 200, "outage"],
+      [{ ...served, policy: { ...served.policy, record } }, 200, "not-monitored"],
+      [down(60_000), 503, "outage"],
+    ] as const) {
+      current = status;
+      const summary = async () => JSON.parse((await get(`${url}/api/status`)).body).summary;
+      await expect.poll(summary).toMatchObject({ state });
+      const health = await get(`${url}/health`);
+      expect([health.status, JSON.parse(health.body)]).toMatchObject([
+        code,
+        { ok: code === 200, state, reason: (await summary()).text, alerts: expect.any(Array) },
+      ]);
+    }
+  });
+
   it("answer 503 with the reason while no daemon runs", async () => {
     const url = await serve();
     const answer = await get(`${url}/live`);
