@@ -84,8 +84,8 @@ export interface OpenPort {
   close(): Promise<void>;
 }
 
-/** `absent`: no host answers ARP or neighbour discovery for the address. `unknown`: this node cannot ask, for example without a route. */
-export const PROBE_RESULTS = ["open", "refused", "silent", "absent", "unknown"] as const;
+/** `refused`: by a TCP reset. `rejected`: by ICMP, which no closed port sends. `absent`: no host answers ARP or neighbour discovery for the address. `unknown`: this node cannot ask, for example without a route. */
+export const PROBE_RESULTS = ["open", "refused", "rejected", "silent", "absent", "unknown"] as const;
 export type ProbeResult = (typeof PROBE_RESULTS)[number];
 /** The time limit of `Sockets.probe`. Longer than the 3 s after which the kernel gives up on ARP. */
 export const PROBE_MS = 3500;

@@ -13,6 +13,8 @@ const LONGEST_PAUSE_MS = 40;
 const [AF_INET, AF_INET6] = [2, 10];
 const STREAM_NONBLOCK_CLOEXEC = 1 | 0o4000 | 0o2000000;
 const [SOL_SOCKET, SO_ERROR, SO_LINGER, IPPROTO_TCP, TCP_DEFER_ACCEPT] = [1, 4, 13, 6, 9];
+const [IPPROTO_IP, IP_RECVERR, IPPROTO_IPV6, IPV6_RECVERR] = [0, 11, 41, 25];
+const MSG_ERRQUEUE = 0x2000;
 const POLLOUT = 4;
 const { EINPROGRESS, ECONNREFUSED, EHOSTUNREACH, EACCES } = constants.errno;
 
@@ -26,6 +28,7 @@ function load() {
     getsockopt: libc.func("int getsockopt(int, int, int, void *, void *)"),
     pton: libc.func("int inet_pton(int, const char *, void *)"),
     connect: libc.func("int connect(int, const void *, uint32_t)"),
+    recv: libc.func("long recv(int, void *, unsigned long, int)"),
     poll: libc.func("int poll(void *, unsigned long, int)"),
     close: libc.func("int close(int)"),
   };
@@ -43,6 +46,9 @@ export async function probe(address: string, port: number): Promise<ProbeResult>
   cleanup.defer(() => libc.close(socket));
   libc.setsockopt(socket, IPPROTO_TCP, TCP_DEFER_ACCEPT, Int32Array.of(1), 4);
   libc.setsockopt(socket, SOL_SOCKET, SO_LINGER, Int32Array.of(1, 0), 8);
+  // A reset and ICMP's "port unreachable" give the same error. Only the latter leaves an entry in the error queue.
+  const errorQueue = family === AF_INET ? [IPPROTO_IP, IP_RECVERR] : [IPPROTO_IPV6, IPV6_RECVERR];
+  libc.setsockopt(socket, ...errorQueue, Int32Array.of(1), 4);
   // struct sockaddr_in, or sockaddr_in6.
   const target = Buffer.from(Uint16Array.from({ length: 14 }, (_, at) => (at === 0 ? family : 0)).buffer);
   target.writeUInt16BE(port, 2);
@@ -64,5 +70,6 @@ async function outcome(libc: Libc, socket: number): Promise<ProbeResult> {
   libc.getsockopt(socket, SOL_SOCKET, SO_ERROR, error, Int32Array.of(4));
   if (error[0] === 0) return "open";
   if (error[0] === EHOSTUNREACH && performance.now() - beganMs > ARP_MS) return "absent";
-  return [ECONNREFUSED, EHOSTUNREACH, EACCES].includes(error[0] ?? 0) ? "refused" : "unknown";
+  if (![ECONNREFUSED, EHOSTUNREACH, EACCES].includes(error[0] ?? 0)) return "unknown";
+  return libc.recv(socket, Buffer.alloc(1), 1, MSG_ERRQUEUE) >= 0 ? "rejected" : "refused";
 }

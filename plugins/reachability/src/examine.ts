@@ -128,7 +128,8 @@ export function probeAll(
         () => Promise.all(pending),
       );
       if (results.includes("open")) reached(machine).add(address);
-      return { results, isDirect };
+      // Version 1.2 does not know `rejected`, and no verdict depends on the difference.
+      return { results: results.map((one) => (one === "rejected" ? "refused" : one)), isDirect };
     }),
   );
 }

@@ -41,6 +41,7 @@ export default definePlugin({
     host.provide(Reachability, "reachability", {
       useValue: {
         blockedPorts: async (context) => (await import("./blocked-ports.js")).blockedPorts(context),
+        tcpPorts: async (...about) => (await import("./known-ports.js")).tcpPortsByResource(...about),
         warningsFor: async (...about) => (await askOwners()).warningsFor(...about),
         whyNotListening: async (...about) => (await askOwners()).whyNotListening(...about),
         obstacles: async (context) => (await import("./silences.js")).silencesOf(context).obstacles(),

@@ -4,9 +4,10 @@ import { Mutex, parsedJson } from "@systole/core/ports";
 import * as v from "valibot";
 import { createHash } from "node:crypto";
 import { isSameData, specOf } from "@systole/core";
-import { oncePerDaemon, orUndefined, writtenMembers } from "@systole/daemon/internal/host";
+import { type Machine, oncePerDaemon, orUndefined, writtenMembers } from "@systole/daemon/internal/host";
 import type { DaemonContext } from "@systole/daemon/internal";
 import type { OpenPorts } from "./open-ports.js";
+import { MAX_PROBED } from "./verdict.js";
 
 const FILE = "known-ports";
 
@@ -33,16 +34,33 @@ export const knownPortsOf: (context: DaemonContext) => KnownPorts = oncePerDaemo
   (context) => new KnownPorts(context),
 );
 
+function savedIn(stateDir: string, { files }: Machine): Readonly<Record<string, Known>> {
+  const saved = parsedJson(orUndefined(() => files.blocking.text(join(stateDir, FILE))) ?? "");
+  return v.is(AllKnown, saved) ? saved : {};
+}
+
+/** For a command: the TCP ports on which each resource has answered. */
+export function tcpPortsByResource(
+  machine: Machine,
+  stateDir: string,
+): ReadonlyMap<string, readonly number[]> {
+  const shares = Object.values(savedIn(stateDir, machine)).flatMap(({ of = {} }) => Object.entries(of));
+  return new Map(shares.map(([resource, ports]) => [resource, tcpOnes(ports)]));
+}
+
+export function tcpOnes(ports: readonly string[] = []): readonly number[] {
+  return ports.flatMap((port) => (port.endsWith("/tcp") ? Number.parseInt(port) : [])).slice(0, MAX_PROBED);
+}
+
 class KnownPorts {
-  private readonly groups = new Map<string, Known>();
+  private readonly groups: Map<string, Known>;
   private readonly path: string;
   private readonly saving = new Mutex();
   private isSaved = true;
 
   constructor(private readonly context: DaemonContext) {
     this.path = join(context.directories.state, FILE);
-    const saved = parsedJson(orUndefined(() => context.machine.files.blocking.text(this.path)) ?? "");
-    if (v.is(AllKnown, saved)) this.groups = new Map(Object.entries(saved));
+    this.groups = new Map(Object.entries(savedIn(context.directories.state, context.machine)));
   }
 
   of(group: string): Known | undefined {

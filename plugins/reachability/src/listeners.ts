@@ -79,7 +79,7 @@ export async function hasUnixSocket(files: Files, service: Service): Promise<boo
   return [...table.matchAll(/ 00010000 \w+ \w+ +(\d+)/g)].some(([, inode = ""]) => inodes?.has(inode));
 }
 
-async function socketsIn(files: Files, protocol: Listener["protocol"]): Promise<readonly Socket[]> {
+export async function socketsIn(files: Files, protocol: Listener["protocol"]): Promise<readonly Socket[]> {
   return (await listeningRows(protocol, files))
     .filter(({ localPort }) => protocol === "tcp" || localPort < FIRST_RANDOM_PORT)
     .map(({ localHex, localPort: port, inode, waiting }) => {

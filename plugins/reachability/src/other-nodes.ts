@@ -4,8 +4,7 @@ import type { GroupView } from "@systole/core/ports";
 import { groupOfMember, newAlert, pause, PROBE_MS, writtenMembers } from "@systole/daemon/internal/host";
 import type { Alert, DaemonContext } from "@systole/daemon/internal";
 import { probedBy } from "./examine.js";
-import { knownPortsOf } from "./known-ports.js";
-import { MAX_PROBED } from "./verdict.js";
+import { knownPortsOf, tcpOnes } from "./known-ports.js";
 
 /** Whether a service answers at the address of this resource, which this node does not have. A refusal proves nothing: a router may have sent it. */
 export async function answersOnPorts(
@@ -53,8 +52,4 @@ function warmPortsOf(group: string, context: DaemonContext): readonly string[] {
     ({ agent, canHandOver }) => !(canHandOver ?? context.handle.agent?.(agent)?.supports.handover),
   );
   return members.slice(0, firstCold < 0 ? undefined : firstCold).flatMap(({ name }) => of[name] ?? []);
-}
-
-function tcpOnes(ports: readonly string[] = []): readonly number[] {
-  return ports.flatMap((port) => (port.endsWith("/tcp") ? Number.parseInt(port) : [])).slice(0, MAX_PROBED);
 }

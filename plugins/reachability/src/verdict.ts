@@ -56,7 +56,7 @@ export interface Observation {
   readonly former: { readonly node: string; readonly ports: readonly string[] } | undefined;
 }
 
-function listenersOn(address: string, listeners: readonly Listener[] = []): readonly Listener[] {
+export function listenersOn(address: string, listeners: readonly Listener[] = []): readonly Listener[] {
   const covering = [address, "::", ...(isIPv6(address) ? [] : ["0.0.0.0"])];
   return listeners.filter((one) => covering.includes(one.address));
 }

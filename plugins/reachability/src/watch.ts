@@ -15,13 +15,13 @@ import {
 import type { Alert, DaemonContext, DaemonTask, Service } from "@systole/daemon/internal";
 import { addressesOf, probeAll, probedByPeers, opensAtStart, ProbeQuestion } from "./examine.js";
 import { AllKnown, knownPortsOf } from "./known-ports.js";
-import { hasUnixSocket } from "./listeners.js";
+import { hasUnixSocket, socketsIn } from "./listeners.js";
 import { MovingOn } from "./moving-on.js";
 import { isLoadedSince, isSilent, openPortsOf, type OpenPorts } from "./open-ports.js";
 import { answersOnPorts, standbyAlert } from "./other-nodes.js";
 import { QuickProbes, type Watched } from "./quick-probes.js";
 import { silencesOf } from "./silences.js";
-import { isOfService, type ReachResult, verdictOf, targetsOf } from "./verdict.js";
+import { isOfService, listenersOn, type ReachResult, verdictOf, targetsOf } from "./verdict.js";
 
 /** `round` and two probes that time out are the 10 s in which a blocked port is found. `routine`: between examinations of groups that are not in doubt. */
 const PAUSES_MS = { settle: 1000, round: 3000, routine: 60_000 } as const;
@@ -37,6 +37,8 @@ const FIRST_PORTS_MS = 20_000;
 
 const Question = v.variant("ask", [
   ...ProbeQuestion.options,
+  /** Answered with whether this node has a TCP socket that listens there. */
+  v.object({ ask: v.literal("listens"), address: v.string(), port: v.number() }),
   /** The caller's `known` ports. Or the groups, as keys of `ports`, that an operator cleans up. */
   v.object({
     ask: v.literal("note"),
@@ -65,6 +67,10 @@ export const reachabilityService: Service<ReachabilityQuestion> = {
       const targets = question.targets.map((one) => ({ ...one, group: question.group }));
       return probeAll(machine, targets, model());
     }
+    if (question.ask === "listens")
+      return listenersOn(question.address, await socketsIn(machine.files, "tcp")).some(
+        ({ port }) => port === question.port,
+      );
     const watch = watchOf(context);
     if (question.ask === "probe-groups")
       return probeAll(machine, question.targets, model(), watch.unfitFor());

@@ -11,8 +11,9 @@ const nginx = (...listens: string[]) => ({
   path: "/etc/nginx/nginx.conf",
   text: `pid /run/nginx.pid;\nevents {}\nhttp { access_log off; server { ${listens.map((one) => `listen ${one};`).join(" ")} return 200 "this is $hostname!\\n"; } }\n`,
 });
-const FIREWALL =
-  "nft 'add table inet own; add chain inet own in { type filter hook input priority 0; }; add rule inet own in iifname eth0 tcp dport { 80, 81 } drop'";
+const firewall = (verdict: string): string =>
+  `nft 'add table inet own; add chain inet own in { type filter hook input priority 0; }; add rule inet own in iifname eth0 tcp dport { 80, 81 } ${verdict}'`;
+const FIREWALL = firewall("drop");
 
 describeInLab("the address of a group", () => {
   let lab: Lab;
@@ -45,6 +46,33 @@ describeInLab("the address of a group", () => {
     await expect.poll(problems, SOON).toEqual(["warm-unreachable"]);
     await lab.node("bravo").shell("nft delete table inet own");
     await expect.poll(problems, SOON).toEqual([]);
+  });
+
+  it.each(["reject", "reject with tcp reset"])(
+    "has a standby whose `%s` doctor finds",
+    LONG,
+    async (verdict) => {
+      await lab.node("bravo").shell(firewall(verdict));
+      const { findings } = JSON.parse((await lab.run("alpha", "doctor", "--json")).stdout);
+      await lab.node("bravo").shell("nft delete table inet own");
+      // The status may have noticed it first.
+      expect(findings).toContainEqual(
+        expect.objectContaining({ name: expect.stringMatching(/^(port-blocked|warm-unreachable)$/) }),
+      );
+      await expect.poll(problems, SOON).toEqual([]);
+    },
+  );
+
+  it("is probed by a node that tells ICMP from the reset of a closed port", LONG, async () => {
+    const module = new URL("../../../daemon/dist/linux/syn-probe.js", import.meta.url).href;
+    const script = `const { probe } = await import("${module}"), keep = setTimeout(() => {}, 9000);
+      console.log(await probe("127.0.0.1", 82), await probe("127.0.0.1", 83), await probe("::1", 82), await probe("::1", 83));
+      clearTimeout(keep);`;
+    const bravo = lab.node("bravo");
+    await bravo.shell(`${FIREWALL}; nft add rule inet own in tcp dport 83 reject`);
+    const results = await bravo.shell(`${process.execPath} --input-type=module -e '${script}'`);
+    await bravo.shell("nft delete table inet own");
+    expect(results.trim()).toBe("refused rejected refused rejected");
   });
 
   it("is probed without a connection that the service could log", LONG, async () => {

@@ -1,4 +1,4 @@
-// The items of docs/production.md that the configuration can answer. Each gap may be intended, so it is a warning.
+// The items of docs/production.md that the configuration and the known ports can answer. Each gap may be intended, so it is a warning.
 import { type ClusterModel, specOf } from "@systole/core";
 import { writtenName } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";
@@ -8,12 +8,13 @@ import { DATABASE, DISK, SERVICE_AGENTS } from "../../node/config/known-services
 import { lacksThirdVote } from "../../node/config/quorum-sentence.js";
 import type { LoadedConfig } from "../../node/config/read-config.js";
 import { typeOf } from "../../node/config/resource-risks.js";
+import { reachabilityOf } from "../../node/peers/reachability.js";
 import { agentsOf } from "../../node/plugins/standalone-providers.js";
 import { isProblem, newFinding } from "../../node/problems/problems.js";
 import type { Finding } from "./daemon-findings.js";
 
 const ALERTS_EXAMPLE = "`alerts: [{ mail: ops@example.com }]`";
-const MONITOR_EXAMPLE = '`monitor: { http: "http://127.0.0.1/" }`';
+const HTTP_PORTS: readonly number[] = [80, 8000, 8080];
 /** Units that have no process to ask. */
 const PASSIVE_UNIT = /\.(?:mount|timer|path|target)$/;
 
@@ -28,6 +29,7 @@ interface Service {
 export async function checklistWarnings(
   machine: Machine,
   { model }: Pick<LoadedConfig, "model">,
+  stateDir: string,
   findings: readonly Finding[],
 ): Promise<readonly Finding[]> {
   if (model === undefined) return [];
@@ -36,17 +38,27 @@ export async function checklistWarnings(
   const stateless = services.filter(
     ({ resource, type }) => !DATABASE.test(type) && !withData.includes(resource),
   );
+  const ports = await reachabilityOf(machine)?.tcpPorts(machine, stateDir);
   const needsWitness = lacksThirdVote(model) && !findings.some((one) => isProblem(one, "failover-manual"));
   return [
     ...(needsWitness ? [newFinding("witness-missing", [], { cluster: model.cluster ?? "NAME" })] : []),
     ...(hasAlerts(model) ? [] : [newFinding("alerts-missing", [], { setting: ALERTS_EXAMPLE })]),
-    ...services
-      .filter(({ hasHealthCheck }) => !hasHealthCheck)
-      .map(({ resource }) =>
-        newFinding("health-check-missing", [resource], { resource, setting: MONITOR_EXAMPLE }),
-      ),
+    ...services.flatMap(({ resource, type, hasHealthCheck }) => {
+      const setting = hasHealthCheck ? undefined : checkFor(type, ports?.get(resource));
+      return setting === undefined
+        ? []
+        : newFinding("health-check-missing", [resource], { resource, setting });
+    }),
     ...(await switchoverWarnings(machine, model, stateless)),
   ];
+}
+
+/** A check that fits a service with these TCP ports. Undefined: it has no port that a check could ask. */
+function checkFor(type: string, known: readonly number[] = []): string | undefined {
+  const ports = known.length === 0 && SERVICE_AGENTS.includes(type) ? [80] : known;
+  const http = ports.find((port) => HTTP_PORTS.includes(port));
+  if (http !== undefined) return `\`monitor: { http: "http://127.0.0.1${http === 80 ? "" : `:${http}`}/" }\``;
+  return ports.length === 0 ? undefined : `\`monitor: { tcp: "127.0.0.1:${ports[0]}" }\``;
 }
 
 function hasAlerts(model: ClusterModel): boolean {

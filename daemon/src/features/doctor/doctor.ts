@@ -1,4 +1,5 @@
 // `systole doctor`: shows what will go wrong at the next failover, why that matters, and what to do about it, before a node fails.
+import { isSameData } from "@systole/core";
 import { SystoleError } from "@systole/core/errors";
 import { groupBy } from "../../kit/group-by.js";
 import type { Machine } from "../../kit/machine.js";
@@ -25,7 +26,7 @@ import {
 import { ownStatus } from "../../node/control/control-client.js";
 import { askNodes, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { SUBPROCESS_TIMEOUT_MS, type NodeDirectories } from "../../node/peers/node-subprocess.js";
-import { newFinding } from "../../node/problems/problems.js";
+import { isProblem, newFinding } from "../../node/problems/problems.js";
 import { checkCode } from "../../node/status/alerts.js";
 import { riskSentences, risksIn } from "../../node/status/forecast.js";
 import { blockedPorts, portFindings } from "./blocked-ports.js";
@@ -123,7 +124,10 @@ export async function clusterFindings(machine: Machine, options: DoctorOptions):
     findings,
     warnings: [
       ...riskSentences(risksIn(status.forecast))
-        .filter(({ text }) => !findings.some((one) => one.text === text))
+        .filter(
+          ({ groups }) =>
+            !findings.some((one) => isProblem(one, "no-spare") && isSameData(one.about, groups)),
+        )
         .map(({ groups, text }) => newFinding("single-point-of-failure", groups, { reason: text })),
       // The nodes share one configuration, so the first one speaks for all.
       ...(examinations.find(({ checklist }) => checklist)?.checklist ?? []),

@@ -123,7 +123,7 @@ export async function examineNode(
   return {
     node: status.node,
     findings,
-    checklist: [...(await checklistWarnings(machine, loaded, findings))],
+    checklist: [...(await checklistWarnings(machine, loaded, stateDir, findings))],
     remarks: remarks.map(({ message }) => message),
     untried:
       isRoot && !findings.some((one) => isProblem(one, "configuration-errors"))

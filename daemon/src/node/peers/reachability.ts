@@ -4,7 +4,7 @@ import { offered } from "../../kit/plugins.js";
 import { ownToken } from "../../kit/token.js";
 import type { DaemonContext } from "./service.js";
 
-/** A TCP port on which a group answers on its `owner`, and to which `node` drops packets. */
+/** A TCP port on which a group answers on its `owner`, and which the firewall of `node` blocks. */
 export interface BlockedPort {
   readonly group: string;
   readonly owner: string;
@@ -15,6 +15,8 @@ export interface BlockedPort {
 export interface Reachability {
   /** For the groups that this node runs. */
   blockedPorts(context: DaemonContext): Promise<readonly BlockedPort[]>;
+  /** For a command of root: the TCP ports on which each resource has answered at the VIPs of its group. */
+  tcpPorts(machine: Machine, stateDir: string): Promise<ReadonlyMap<string, readonly number[]>>;
   /** A warning for each group that this new node does not reach. */
   warningsFor(node: string, context: DaemonContext): Promise<readonly string[]>;
   /** For a command: a warning if the services of a group listen, but not on its addresses. */

@@ -61,8 +61,8 @@ export const DOCTOR_PROBLEMS = {
     text: "{resource} has no health check.",
     matters: "If it keeps running but answers with errors or not at all, it may still count as healthy.",
     advice:
-      "Under `resources` in systole.yaml, give {resource} {setting} with a URL that it serves, then run `systole apply`.",
-    meaning: `A service that does not speak HTTP can be [checked with \`tcp\`](resources.md#monitoring-by-a-request). ${WARNING}`,
+      "Under `resources` in systole.yaml, give {resource} a check that it passes, such as {setting}, then run `systole apply`.",
+    meaning: `A service can be [checked with \`http\` or \`tcp\`](resources.md#monitoring-by-a-request). A unit that has answered on no TCP port of a virtual IP is not reported. ${WARNING}`,
   },
   "switchover-drops-connections": {
     text: "A switchover of {group} drops connections, because {resource} must stop before it starts on the next node.",
@@ -76,7 +76,7 @@ export const DOCTOR_PROBLEMS = {
     matters: "After a failover to that node, clients would get no answer.",
     advice: "Open the port on {node}, for example with `ufw allow {port}/tcp`.",
     meaning:
-      "The node drops packets to a port on which the active node answers. A firewall that rejects them instead looks like a stopped service, and is not found.",
+      "The node drops or rejects packets to a port on which the active node answers. A firewall that rejects them with a TCP reset is found only if the service runs there.",
     permitsUpdate: true,
   },
   "database-remark": {
