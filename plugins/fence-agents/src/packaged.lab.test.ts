@@ -113,7 +113,7 @@ describe.runIf(hasPackage)("the configuration", () => {
     [{ agent: "fence_dummy", hosts: { one: "3" } }, /hosts\.one: fence_dummy has no plugs/],
     [
       { agent: "fence_apc", parameters: { ip: "x", login: "x", plug: "3" } },
-      /Systole sets plug: remove it, .*under hosts/,
+      /Systole sets plug; remove it, .*under hosts/,
     ],
     [
       { agent: "fence_apc", parameters: { ip: "x", login: "x" }, hosts: { one: {} } },
@@ -125,7 +125,7 @@ describe.runIf(hasPackage)("the configuration", () => {
     ],
     [{ agent: "fence_ack_manual", hosts: { one: {} } }, /use the plugin fence-meatware instead/],
     [{ agent: "ipmilan" }, /must be an agent, such as fence_ipmilan/],
-    [{ agent: "fence_apc", parameters: { ip: "a\nb" } }, /parameters: ip: must be one line/],
+    [{ agent: "fence_apc", parameters: { ip: "a\nb" } }, /parameters\.ip: must be one line/],
   ])("refuses %j", async (device, problem) => {
     expect(await problemWith(device)).toMatch(problem);
   });

@@ -37,6 +37,16 @@ describeInLab("a cluster of the last release", () => {
       applyOn(name, `groups: { web: { resources: [${WEB}/24] }, other: { resources: [${other}/24] } }`);
     const overridesOf = (name: string): unknown => parse(lab.node(name).read(YAML_FILE)).overrides;
 
+    /** Around a restart, a message can arrive before its sender's first status, or after its goodbye. That one is `stale`. */
+    const expectHealthy = async (...usual: readonly string[]): Promise<void> => {
+      for (const name of lab.names) {
+        const status = await lab.status(name);
+        expect(status).toMatchObject({ problems: [], agreement: { by: "consensus" } });
+        const refusals = Object.keys(status?.counters.framesRefused ?? {});
+        expect(refusals.filter((one) => one !== "stale" && !usual.includes(one))).toEqual([]);
+      }
+    };
+
     editConfiguration(lab.node("charlie"), "logging: { level: 1 }");
     await replace("charlie", released);
     await systole("alpha", "move", "web", "bravo");
@@ -60,6 +70,7 @@ describeInLab("a cluster of the last release", () => {
       .toEqual(lab.names.map(() => overrides));
     await addGroupOn("alpha");
     expect(lab.holdersOf(other)).toHaveLength(1);
+    await expectHealthy();
     // 1.2 does not know that key.
     await applyOn("alpha", "overrides: {}");
     await replace("alpha", released);
@@ -67,13 +78,8 @@ describeInLab("a cluster of the last release", () => {
     await systole("alpha", "move", "web", "alpha");
     await lab.servedBy("alpha");
 
-    for (const name of lab.names) {
-      const status = await lab.status(name);
-      expect(status).toMatchObject({ problems: [], agreement: { by: "consensus" } });
-      // Around a restart, a message can arrive before its sender's first status, or after its goodbye.
-      const { stale: _stale, ...refused } = status?.counters.framesRefused ?? {};
-      expect(refused).toEqual({});
-    }
+    // The change of `overrides` has replaced charlie's daemon. The new one asks for the messages in between, and these are repeated to all nodes.
+    await expectHealthy("duplicate");
     expect(holders.timeWith((count) => count > 1, 0, Number.MAX_SAFE_INTEGER)).toBe(0);
   });
 });
