@@ -211,9 +211,10 @@ class Watch implements DaemonTask {
             })
           : await standbyAlert(group, this.context);
     const [before, atMs] = [this.findings.get(key), this.context.machine.clock.nowMs()];
-    const sinceMs = before?.verdict.state === verdict.state ? before.sinceMs : atMs;
+    const beganMs = this.failedMs.get(key) ?? atMs;
+    const sinceMs = before?.verdict.state === verdict.state ? before.sinceMs : beganMs;
     this.movingOn.judge(key, verdict, atMs - sinceMs);
-    const faultSinceMs = before?.fault?.sinceMs ?? this.failedMs.get(key) ?? atMs;
+    const faultSinceMs = before?.fault?.sinceMs ?? beganMs;
     this.failedMs.delete(key);
     this.findings.set(key, {
       targets: reason === undefined ? targets.filter(isOfService) : [],

@@ -97,6 +97,10 @@ it("the history has the time in which a firewall keeps clients from a group", as
   const { length } = await marks();
   const open = lan.drop((_from, to, port) => to === "alpha" && port === "tcp/80");
   await untilProblems(cluster, ["group-unreachable"]);
+  // The outage comes first, although a peer reports it.
+  await bravo.must("node standby");
+  expect((await ask(bravo, "status")).alerts).toMatchObject([{ level: "outage" }, { name: "node-standby" }]);
+  await bravo.must("node online");
   const said = `clients could not reach web, because bravo gets no connection to ${ADDRESS} on port 80: web kept running on alpha`;
   expect((await marks()).slice(length)).toMatchObject([
     { kind: "outage", text: `${said}; the outage is not over` },

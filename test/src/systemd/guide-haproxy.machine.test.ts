@@ -160,7 +160,9 @@ systole sync web && systemctl reload haproxy && systole apply && systole ban web
     await backUp(alpha);
     await Promise.all([bravo.cutPower(), charlie.cutPower()]);
     await restore(alpha);
-    await expect.poll(() => alpha.must("systole status"), PATIENCE).toMatch(/bravo +offline.*charlie +offline/s);
+    await expect
+      .poll(() => alpha.must("systole status"), PATIENCE)
+      .toMatch(/bravo +offline.*charlie +offline/s);
     await new Guide("replace-a-machine.md", all).type("two");
     await expect(visitors.servedBy("alpha")).resolves.toBeUndefined();
   });

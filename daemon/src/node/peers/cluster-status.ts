@@ -6,7 +6,7 @@ import * as v from "valibot";
 import { background, pause } from "../../kit/time.js";
 import { checked, failure, unansweredAmong, type NodeAnswer } from "../control/call-answers.js";
 import { declarationOf, isProblem } from "../problems/problems.js";
-import { isOfOneNode } from "../status/alerts.js";
+import { isOfOneNode, worstFirst } from "../status/alerts.js";
 import type { JointForecast } from "../status/forecast.js";
 import { Replication } from "../status/replication-schema.js";
 import { statusDocument } from "../status/status-document.js";
@@ -190,7 +190,7 @@ function merged(status: StatusDocument, answers: readonly NodeAnswer<Problems>[]
   return {
     ...status,
     summary: summaryOf({ ...status, alerts }),
-    alerts,
+    alerts: worstFirst(alerts),
     groups: withDrains(groups, problems),
     unanswered: unansweredAmong(answers),
   };

@@ -90,6 +90,9 @@ describe("a group that no node serves", () => {
     } as const;
     const status = { ...down({}, { isolation }), nodes: without("cluster1", "silent").nodes };
     expect(statusDocument(status).summary?.text).toBe(`${GROUP} is down, as far as master can see.`);
+    expect(said(status).map(({ text }) => text)).toContain(
+      "cluster1 is offline. Its heartbeats have stopped.",
+    );
   });
 
   it("does not count as moving while it waits for a package manager, and can be moved", () => {

@@ -45,15 +45,15 @@ export function alertsOf(status: Situation, reported: readonly Alert[] = []): Al
     ...operatorAlerts(status).map(explained),
     ...(status.problems ?? []).map((reason) => newAlert("node-problem", [], { node: status.node, reason })),
   ];
-  return all.toSorted((one, other) => rank(one) - rank(other));
+  return worstFirst(all);
 }
 
 export function isOfOneNode(alert: Pick<Alert, "name">): boolean {
   return declarationOf(alert).ofCluster !== true;
 }
 
-function rank({ level }: Alert): number {
-  return level === "outage" ? 0 : 1;
+export function worstFirst(alerts: readonly Alert[]): Alert[] {
+  return alerts.toSorted((one, other) => Number(other.level === "outage") - Number(one.level === "outage"));
 }
 
 function ownAlerts(status: Situation): readonly Alert[] {
@@ -109,13 +109,13 @@ function watchdogAlerts({ node, nodes }: Situation): readonly Alert[] {
 }
 
 function nodeAlerts(status: Situation): readonly Alert[] {
-  const { node, nodes, health, counters } = status;
+  const { node, nodes, health, isolation, counters } = status;
   // A node that is cut off reaches no peer, even if all of them run.
   if (health?.cutOff === true) return [];
   const silent = silentNodes(status);
   const others = nodes.filter(({ name, kind }) => kind === "normal" && name !== node);
   const living = others.filter(({ state }) => state === "up" || state === "active");
-  const last = living.length === 0 ? node : undefined;
+  const last = living.length === 0 && isolation?.serves !== false ? node : undefined;
   return nodes.flatMap((one) => {
     const { name, kind, state, generation } = one;
     if (kind === "ping")
