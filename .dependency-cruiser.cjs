@@ -1,4 +1,4 @@
-// Which package may import which: the table of docs/architecture.md as rules.
+// Which package may import which: the table of docs/internals/architecture.md as rules.
 /** @type {import('dependency-cruiser').IConfiguration} */
 const test = "\\.test\\.ts$";
 /** The bundled plugins that are built on `@systole/daemon/internal`. */

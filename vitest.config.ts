@@ -41,7 +41,7 @@ const KINDS: Record<Part["kind"], Settings> = {
     maxWorkers: availableParallelism() + 1,
     sequence: { groupOrder: 2 },
     execArgv: [...SPAWNING, ...SHORT],
-    // The table of docs/safety.md keeps the machine busy for two minutes.
+    // The table of docs/explanation/safety.md keeps the machine busy for two minutes.
     env: { SAFETY_BUSY_SECONDS: process.env.SAFETY_BUSY_SECONDS ?? "10" },
     testTimeout: 240_000,
     hookTimeout: 120_000,

@@ -34,7 +34,7 @@ const INTEROP_PACKAGES = {
 const BROKER_PACKAGES = { mosquitto: "mosquitto", openssl: "openssl" };
 /** Storage for the leases of a witness. */
 const WITNESS_PACKAGES = { etcd: "etcd-server" };
-/** Compared with Systole in docs/safety.md, besides heartbeat; replaced by it in migrations; and users of its metrics, its page and its report. */
+/** Compared with Systole in docs/explanation/safety.md, besides heartbeat; replaced by it in migrations; and users of its metrics, its page and its report. */
 const COMPARISON_PACKAGES = {
   bird: "bird2",
   keepalived: "keepalived",

@@ -72,21 +72,21 @@ export function manPages({ version, date }) {
       "man8/systole.8",
       "SYSTOLE",
       "keeps addresses and services running on one of several machines",
-      () => sections(page("service")),
+      () => sections(page("reference/daemon")),
     ],
     ["man1/systole.1", "SYSTOLE", "commands for a cluster of Systole", commandsPage],
     [
       "man5/systole.yaml.5",
       "SYSTOLE.YAML",
       "configuration of a Systole cluster",
-      () => sections(page("systole-yaml")) + everyKeyEntry(),
+      () => sections(page("reference/systole-yaml")) + everyKeyEntry(),
     ],
     // heartbeat's package has a page of the same name, and both may be installed.
     [
       "man5/ha.cf.5systole",
       "HA.CF",
       "heartbeat's configuration file, as Systole reads it",
-      () => sections(page("ha-cf")),
+      () => sections(page("reference/ha-cf")),
     ],
   ];
   return new Map(

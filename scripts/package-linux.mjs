@@ -216,7 +216,7 @@ async function prepareBuild(namedRuntime) {
   const warning = endOfLifeWarning(runtime.version, Date.now());
   if (warning !== undefined)
     console.warn(
-      `package: warning: ${warning}. Name a supported one with --runtime; see docs/install.md#the-runtime.`,
+      `package: warning: ${warning}. Name a supported one with --runtime; see docs/guides/install.md#the-runtime.`,
     );
   return { version, runtime, ...packageVersions(version, runtime.version) };
 }

@@ -1,4 +1,4 @@
-// The version of a build, as docs/install.md describes it. Builds are ordered by the time of their commit, because a shallow clone and a source
+// The version of a build, as docs/guides/install.md describes it. Builds are ordered by the time of their commit, because a shallow clone and a source
 // archive cannot count commits.
 // Usage: node scripts/version.mjs [DIRECTORY]
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,4 @@
-// docs/commands.md is made from the declarations of the commands. `npx vitest run commands-page --update` writes it.
+// docs/reference/commands.md is made from the declarations of the commands. `npx vitest run commands-page --update` writes it.
 import type { Command, Option } from "commander";
 import { expect, it } from "vitest";
 import { recordingTerminal } from "./testkit/recording-terminal.js";
@@ -16,7 +16,7 @@ const text = (words: string) =>
   words.replaceAll(/`[^`]*`|[<*]/g, (part) => (part.length > 1 ? part : `\\${part}`));
 const item = (option: Option) => `- \`${option.flags}\`: ${text(help.optionDescription(option))}\n`;
 
-it("docs/commands.md has every command and option", async () => {
+it("docs/reference/commands.md has every command and option", async () => {
   const commands = below(program);
   const items = commands.flatMap(optionsOf).map(item);
   const common = new Set(items.filter((one) => items.filter((other) => other === one).length >= COMMON));
@@ -44,8 +44,8 @@ it("docs/commands.md has every command and option", async () => {
   await expect(`# Commands
 
 This page is made from the program. \`systole COMMAND --help\` and \`man systole\` also have examples. All commands have the same
-[exit codes](operating.md#exit-codes), and many take these options:
+[exit codes](../guides/maintenance.md#exit-codes), and many take these options:
 
 ${[...common].join("")}
-${commands.map(entry).join("\n")}`).toMatchFileSnapshot("../../docs/commands.md");
+${commands.map(entry).join("\n")}`).toMatchFileSnapshot("../../docs/reference/commands.md");
 });

@@ -68,7 +68,7 @@ export const FOREIGN_WORDS: Readonly<Record<string, string>> = {
   "resume manage unfreeze": "`systole maintenance off [GROUP]` ends a maintenance",
   "online unstandby": "`systole node online [NODE]` ends a node's standby",
   "reinit reinitialize":
-    "`systole recopy GROUP NODE` rebuilds the replica of a database; for others, see docs/databases.md",
+    "`systole recopy GROUP NODE` rebuilds the replica of a database; for others, see docs/reference/ocf-agents.md",
   "refresh reprobe failcount": "`systole cleanup [GROUP]` forgets failures",
   start: "`systemctl start systole` starts the daemon, and `systole enable GROUP` a disabled group",
   "edit-config configure constraint property cibadmin":

@@ -1,4 +1,4 @@
-// Makes docs/events.md and docs/problems.md from the declarations. `npm run test:unit -- reference-pages --update` writes them.
+// Makes docs/reference/events.md and docs/reference/problems.md from the declarations. `npm run test:unit -- reference-pages --update` writes them.
 import { existsSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { DECLARATIONS, PUBLIC_EVENTS } from "@systole/core/events";
@@ -63,7 +63,7 @@ it("every event says what it means, and its advice names only its fields", () =>
   expect(wrong.map(([name]) => name)).toEqual([]);
 });
 
-it("docs/events.md has every event", async () => {
+it("docs/reference/events.md has every event", async () => {
   const all = [...DECLARATIONS];
   const isChosen = ([name, { levels }]: (typeof all)[number]): boolean =>
     PUBLIC_EVENTS.includes(name) || levels[0] === "debug";
@@ -74,12 +74,12 @@ it("docs/events.md has every event", async () => {
   expect(sections.flatMap(({ events }) => events)).toHaveLength(all.filter(isChosen).length);
   await expect(`# Events
 
-This page is made from the program. It lists what \`systole events\` shows, and what [alerts](alerts.md) and [notifiers](write-a-plugin.md) can report.
+This page is made from the program. It lists what \`systole events\` shows, and what [alerts](../guides/monitoring.md) and [notifiers](../tutorials/first-plugin.md) can report.
 
 An event has a name, a severity, the node that reports it, a time, and fields. Programs should read names and fields, because sentences may change.
 
 - A field with \`?\` may be absent. A field that ends with \`Ms\` is in milliseconds.
-- \`why\` and \`reason\` are sentences; \`cause\` is [a fixed word](troubleshooting.md#why-did-it-happen).
+- \`why\` and \`reason\` are sentences; \`cause\` is [a fixed word](../guides/troubleshooting.md#why-did-it-happen).
 - \`debug\` events are only in the log.
 - The log and the journal also have lines that are not declared as events. They are shown with their fields, and may change in any version.
 
@@ -93,7 +93,7 @@ ${eventTable(all.filter((one) => !isChosen(one)))}
 
 These are only in the log. PROXY is \`nginx\` or \`haproxy\`.
 
-${eventTable(await loggedByPlugins())}`).toMatchFileSnapshot("../../docs/events.md");
+${eventTable(await loggedByPlugins())}`).toMatchFileSnapshot("../../docs/reference/events.md");
 });
 
 function problemList(problems: Readonly<Record<string, DeclaredProblem>>): string {
@@ -112,7 +112,7 @@ function problemList(problems: Readonly<Record<string, DeclaredProblem>>): strin
   return entries.join("\n");
 }
 
-it("docs/problems.md has every problem", async () => {
+it("docs/reference/problems.md has every problem", async () => {
   await expect(`# Problems
 
 This page is made from the program. Look up a problem by its \`name\`, as \`systole status --json\` and \`systole doctor --json\` print it.
@@ -124,5 +124,5 @@ ${problemList(STATUS_PROBLEMS)}
 
 \`systole doctor\` shows these in addition.
 
-${problemList(DOCTOR_PROBLEMS)}`).toMatchFileSnapshot("../../docs/problems.md");
+${problemList(DOCTOR_PROBLEMS)}`).toMatchFileSnapshot("../../docs/reference/problems.md");
 });

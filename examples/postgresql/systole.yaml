@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../daemon/systole.schema.json
-# PostgreSQL on three machines: one primary with the address, and two standbys. docs/guides/postgresql-paf.md makes such a cluster step by step.
+# PostgreSQL on three machines: one primary with the address, and two standbys. docs/recipes/postgresql-paf.md makes such a cluster step by step.
 cluster: postgresql
 timings: { keepalive: 500ms, deadtime: 5s, initdead: 20s }
 

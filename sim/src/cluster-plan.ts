@@ -83,7 +83,7 @@ export interface ClusterPlan {
   readonly deadMs: number;
   /**
    * The address guard removes a node's addresses when its daemon has sent no status message for so long, and immediately when the daemon ends in a
-   * state in which no other could go on (docs/addresses.md). Less than `deadMs`, so that the addresses are gone before another node takes over. Absent: nodes have no guard.
+   * state in which no other could go on (docs/explanation/virtual-ips.md). Less than `deadMs`, so that the addresses are gone before another node takes over. Absent: nodes have no guard.
    */
   readonly guardAfterMs?: number;
   /** True: frames between two nodes arrive in order, except those that `Impairment.lateShare` delays. Default false. */

@@ -370,7 +370,7 @@ function switchOutcome(behaviour: SwitchBehaviour): SwitchOutcome {
   }
 }
 
-// The address guard and the daemon's part in it (docs/addresses.md), as far as a simulation needs them.
+// The address guard and the daemon's part in it (docs/explanation/virtual-ips.md), as far as a simulation needs them.
 
 const guardedAddresses = (plan: ClusterPlan): readonly string[] =>
   plan.groups.flatMap(({ resources }) =>

@@ -1,4 +1,4 @@
-// `npm run verify` leaves out the tests that are tagged `soak`. docs/testing.md says which tests get the tag.
+// `npm run verify` leaves out the tests that are tagged `soak`. docs/internals/testing.md says which tests get the tag.
 import { it } from "vitest";
 
 /** The options of a test in a table, of which `npm run verify` runs only some rows. */

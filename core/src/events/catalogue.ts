@@ -1,4 +1,4 @@
-// All events of Systole, and the typed ways to report and to read them. docs/events.md is made from these declarations.
+// All events of Systole, and the typed ways to report and to read them. docs/reference/events.md is made from these declarations.
 import {
   type EngineEvent,
   type EventCause,

@@ -184,7 +184,7 @@ function writtenLater(path: string): SystoleError {
 function damaged(path: string): SystoleError {
   const words =
     `${path} is damaged, and there is no good ${path}.prev: check the disk, and restore the file if you have a copy. ` +
-    `To go on without it, move ${path} and ${path}.prev away; docs/errors.md says under STORE_FAILED what that means`;
+    `To go on without it, move ${path} and ${path}.prev away; docs/reference/errors.md says under STORE_FAILED what that means`;
   return new SystoleError("STORE_FAILED", words, { details: { path } });
 }
 

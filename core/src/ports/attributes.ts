@@ -32,7 +32,7 @@ export interface Attributes {
   view(): AttributesView;
   /**
    * Never rejects; `reason` is a sentence. A write for `reboot` needs no quorum. It succeeds when its node has it, or is dead, and other nodes see it no
-   * later than the result of the operation that made it. A write `forever` succeeds when it is on disk as docs/record.md states, and every other node
+   * later than the result of the operation that made it. A write `forever` succeeds when it is on disk as docs/explanation/quorum.md states, and every other node
    * has it, has left, or is fenced or known to run nothing. After a failure it takes effect only if `mayStillHappen` is set.
    */
   write(

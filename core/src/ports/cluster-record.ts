@@ -78,7 +78,7 @@ export interface MemberChange {
   readonly force?: boolean;
 }
 
-/** How the nodes agree on the record. docs/record.md states the guarantees. */
+/** How the nodes agree on the record. docs/explanation/quorum.md states the guarantees. */
 export interface AgreementView {
   /** `consensus`: a change needs a majority of the voters. `merge`: each side that serves accepts changes, which are merged when the sides meet. */
   readonly by: "consensus" | "merge";

@@ -1,4 +1,4 @@
-// Small values that plugins keep in the cluster state. Reads and writes are linearizable; docs/record.md states the guarantee.
+// Small values that plugins keep in the cluster state. Reads and writes are linearizable; docs/explanation/quorum.md states the guarantee.
 import { token, type Token } from "./plugin.js";
 
 export interface VersionedValue {

@@ -1,7 +1,7 @@
 // The error class of the project: a stable code for programs and a sentence for people. This file imports nothing, because small programs load it
 // alone.
 
-/** All error codes. docs/errors.md is made from their comments. */
+/** All error codes. docs/reference/errors.md is made from their comments. */
 export const ERROR_CODES = [
   // The kernel refused to add, remove or announce an address; `details.reason` has its reason. Check that the daemon has the capability CAP_NET_ADMIN,
   // that the label has at most 15 bytes, and that no other interface has the address.
@@ -28,10 +28,10 @@ export const ERROR_CODES = [
   // The configuration names a network interface or a serial port that this machine does not have. Compare the name with `ip link` and `ls /dev/tty*`.
   "INTERFACE_NOT_FOUND",
   // A key for encrypted packets is missing, damaged, or cannot be written. The message names the file. Run `systole keys new`, or copy the `NODE.pub` of that
-  // node again ([security.md](security.md#key-files)).
+  // node again ([security.md](../explanation/security.md#key-files)).
   "KEYS_INVALID",
   // A key file or its directory can be read or replaced by others, is a link, or belongs to another user. Run the command in the message. If others could
-  // read the secret key, [replace it](security.md#revoke-a-stolen-key).
+  // read the secret key, [replace it](../explanation/security.md#revoke-a-stolen-key).
   "KEYS_PERMISSIONS",
   // A message of this node cannot be encoded: a field has an unknown type, a name has a forbidden character, or the nesting is too deep. Correct the
   // program that sends it. Malformed messages of other nodes are counted and dropped instead.
@@ -40,7 +40,7 @@ export const ERROR_CODES = [
   // missing: grant the permission, or install Systole again.
   "NETWORK_UNSUPPORTED",
   // The configuration of a plugin does not fit its schema, or the plugin takes none. Correct the value that the message names; the [README of the
-  // plugin](../plugins) lists its options.
+  // plugin](../../plugins) lists its options.
   "PLUGIN_CONFIG_INVALID",
   // The plugin was built for another version of the SDK. Install a version that fits this daemon; the message has both versions. No code of the plugin has
   // run.
@@ -73,10 +73,10 @@ export const ERROR_CODES = [
   // the daemon's environment, or that the file exists, is in PEM if it is a certificate, and that other users cannot read a secret (`chmod 0600`). In the
   // log of a function (`function.failed`), `SYSTOLE_KEY` or `SYSTOLE_KEYS` is missing, malformed or too short.
   "SECRET_UNREADABLE",
-  // The daemon could not read or write its saved state. Check free space and permissions, and see [damaged state](troubleshooting.md#damaged-state).
+  // The daemon could not read or write its saved state. Check free space and permissions, and see [damaged state](../guides/troubleshooting.md#damaged-state).
   "STORE_FAILED",
   // The files of a group were not compared or copied. The message names the cause, such as an unknown group, a failed test or frames that are not sealed.
-  // [sync.md](sync.md) has the rules.
+  // [sync.md](../guides/sync-files.md) has the rules.
   "SYNC_REFUSED",
   // A medium could not send a frame. You need not react to a single one, because the protocol repeats what matters. If a medium keeps failing, `systole
   // status` shows its link as dead: check the interface and the cable.

@@ -423,7 +423,7 @@ export interface NodeFailures {
 /** Whether this node may run groups although it does not reach all peers, and why. */
 export interface IsolationView {
   readonly policy: IsolationPolicy;
-  /** The rule that applies, with its name in docs/engine-rules.md. */
+  /** The rule that applies, with its name in docs/internals/engine-rules.md. */
   readonly rule: string;
   readonly serves: boolean;
   /** A sentence. */

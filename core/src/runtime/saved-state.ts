@@ -25,7 +25,7 @@ export async function readState(store: Store, name: StateName): Promise<unknown>
 function unreadable(name: StateName, why: string, remedy: string): SystoleError {
   const words =
     `the file ${name} in the state directory (/var/lib/systole, or what --state-dir says) ${why}, and is left as it is: ${remedy}. ` +
-    `To go on without it, move ${name} and ${name}.prev away; docs/errors.md says under STORE_FAILED what that means`;
+    `To go on without it, move ${name} and ${name}.prev away; docs/reference/errors.md says under STORE_FAILED what that means`;
   return new SystoleError("STORE_FAILED", words, { details: { name } });
 }
 

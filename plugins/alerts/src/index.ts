@@ -16,7 +16,7 @@ import { receivers } from "./receivers.js";
 import { settings, wantsIncidents } from "./settings.js";
 
 const HELP = `
-systole.yaml lists the programs, webhooks and mail addresses below \`alerts\`. docs/alerts.md is the guide.
+systole.yaml lists the programs, webhooks and mail addresses below \`alerts\`. docs/guides/monitoring.md is the guide.
 
 Examples:
   systole alerts test              send a test to each, and show what it answers

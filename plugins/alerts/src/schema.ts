@@ -21,7 +21,7 @@ const VARIABLE = "write text, a number, true, false, or `{ file: /path }` for a 
 /** Names what was probably meant. */
 function eventAdvice(word: unknown): string {
   const nearest = typeof word === "string" ? nearestWord(word, EVENTS) : undefined;
-  const known = `write ${ALERT_KINDS.join(", ")}, or the name of an event from docs/events.md`;
+  const known = `write ${ALERT_KINDS.join(", ")}, or the name of an event from docs/reference/events.md`;
   return nearest === undefined ? known : `did you mean "${nearest}"?`;
 }
 
@@ -132,7 +132,7 @@ export function alertsSchema(parts: SchemaParts) {
 
   return described(
     list(Alert, ALERTS_YAML_LIMITS.alerts, "entries"),
-    "Programs, webhooks and mail addresses that are told of events, e.g. `[{ mail: ops@example.com }]`. Alert agents of Pacemaker work unchanged. See docs/alerts.md.",
+    "Programs, webhooks and mail addresses that are told of events, e.g. `[{ mail: ops@example.com }]`. Alert agents of Pacemaker work unchanged. See docs/guides/monitoring.md.",
   );
 }
 

@@ -32,7 +32,7 @@ export class Metadata {
     if (AccessKeyId === undefined)
       throw new CloudError(
         "refused",
-        "this instance has no role; attach one with the permissions in docs/guides/clouds.md",
+        "this instance has no role; attach one with the permissions in docs/recipes/clouds.md",
       );
     return {
       accessKeyId: AccessKeyId,

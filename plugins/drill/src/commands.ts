@@ -15,7 +15,7 @@ const MAX_URL_LENGTH = 2000;
 const MAX_AHEAD_MS = 366 * 86_400_000;
 
 const DRILL_HELP = `
-Without a fault, the group moves to another node and back. The faults interrupt real users. docs/drill.md is the guide.
+Without a fault, the group moves to another node and back. The faults interrupt real users. plugins/drill/README.md is the guide.
 
 Examples:
   systole drill web

@@ -139,7 +139,7 @@ function checkWatchdog({ fault, owner, watchdog }: Target, faultMs: number, { ti
   if (fault === "freeze-daemon" && watchdog?.state !== "armed")
     throw refusal(
       watchdog === undefined
-        ? "--freeze-daemon tests fencing by watchdog or shared disk, and this cluster has neither (docs/watchdog.md); use --kill-daemon"
+        ? "--freeze-daemon tests fencing by watchdog or shared disk, and this cluster has neither (docs/guides/fencing.md); use --kill-daemon"
         : `--freeze-daemon tests the watchdog of ${owner}, which is not armed; \`systole status\` says why`,
     );
   if (watchdog !== undefined && faultMs < timings.deadMs + watchdog.waitMs)

@@ -78,7 +78,7 @@ export class ResetWatch {
     const reset = { happened, ...(happened && { afterMs: sign.afterMs }) };
     if (watchdog?.resetMs === undefined || (happened && !sign.isOverdue)) return { reset };
     const problem = sign.isOverdue
-      ? `its watchdog did not reset it within ${durationText(watchdog.resetMs)}, so the drill ended the fault. The node does not count on that device any more; see docs/watchdog.md`
+      ? `its watchdog did not reset it within ${durationText(watchdog.resetMs)}, so the drill ended the fault. The node does not count on that device any more; see docs/guides/fencing.md`
       : "the drill was interrupted before the watchdog had reset the machine; try again";
     return { reset, problem };
   }

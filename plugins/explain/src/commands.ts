@@ -20,7 +20,7 @@ Examples:
   systole explain web --since 2d   show everything that happened to it in two days
   systole explain web --journal /tmp/bravo/journal   read a copy of a dead node's journal as well
 
-docs/troubleshooting.md is the guide.
+docs/guides/troubleshooting.md is the guide.
 `;
 
 const onlyJournal = () => oneNode("read only the event log of this node of the cluster");

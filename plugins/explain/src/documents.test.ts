@@ -1,4 +1,4 @@
-// Tests that the examples, commands and exit codes in docs/troubleshooting.md and docs/operating.md match the program.
+// Tests that the examples, commands and exit codes in docs/guides/troubleshooting.md and docs/guides/maintenance.md match the program.
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { runCommandLine, systole } from "../../../daemon/src/testkit/command-line.js";
@@ -10,8 +10,8 @@ import { SHELLS } from "../../../daemon/src/features/completion/commands.js";
 import { SCRIPTS } from "../../../daemon/src/features/completion/completion.js";
 
 const textOf = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
-const troubleshooting = textOf("docs/troubleshooting.md");
-const operating = textOf("docs/operating.md") + textOf("docs/apply.md");
+const troubleshooting = textOf("docs/guides/troubleshooting.md");
+const operating = textOf("docs/guides/maintenance.md") + textOf("docs/guides/change-the-configuration.md");
 
 it("quotes golden files exactly", () => {
   const quoted = [

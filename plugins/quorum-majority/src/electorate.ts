@@ -2,7 +2,7 @@
 // section 4.3). A new electorate is first open, and becomes settled when all its members have accepted it.
 //
 // Invariant: a side wins only with a majority in the settled electorate and in every open one. So two sides without a common node never both win,
-// whatever each has heard of a change. docs/partitions.md gives the reasons. `BallotStore` keeps this node's part on disk.
+// whatever each has heard of a change. docs/explanation/quorum.md gives the reasons. `BallotStore` keeps this node's part on disk.
 import { type Clock, type Logger, type Store, Mutex } from "@systole/sdk";
 import { countVotes, sameVotes, type TieBreaker, type Votes } from "@systole/sdk/internal/votes";
 import { MAX_OPEN } from "./majority-config.js";

@@ -24,7 +24,7 @@ export const settings: BundledSettings<Written> = {
         ],
         ADVICE,
       ),
-      "Whether peers probe the addresses of groups as a client would, e.g. `off` or `{ except: [db] }` where a firewall keeps them out. Default `on`. See docs/reachability.md.",
+      "Whether peers probe the addresses of groups as a client would, e.g. `off` or `{ except: [db] }` where a firewall keeps them out. Default `on`. See plugins/reachability/README.md.",
     ),
   check(written, { place, groupProblem }, problems) {
     for (const [at, name] of typeof written === "string" ? [] : written.except.entries()) {

@@ -131,7 +131,7 @@ export function verdictOf(seen: Observation): ReachResult {
     ? unreachable(
         `${peer} finds no host with the address ${target.address}`,
         inCloud ??
-          `Let the network pass the VIP to ${node}. Clouds and port security block it by default (docs/guides/clouds.md).`,
+          `Let the network pass the VIP to ${node}. Clouds and port security block it by default (docs/recipes/clouds.md).`,
       )
     : unreachable(
         `${peer} gets no connection to ${target.address} on port ${target.ports.join(", ")}`,

@@ -22,7 +22,7 @@ Examples:
 
 A fault happens when the cluster is stable, or "@SECONDS" later. If none is given, the faults are random.
 Faults that you name happen to the cluster as it is now, if the daemon runs this configuration.
-The simulation changes nothing. docs/simulate.md is the guide.
+The simulation changes nothing. plugins/simulate/README.md is the guide.
 `;
 
 function number(what: string, most: number): (text: string) => number {

@@ -101,7 +101,8 @@ export function formatFindings(
   return `${head}${splitBrainText(findings, scene.around, advice, output)}${outage}${promise}`;
 }
 
-const REMEDY = "a fence device or a witness would prevent that: docs/fencing.md, docs/witness.md";
+const REMEDY =
+  "a fence device or a witness would prevent that: docs/guides/fencing.md, docs/guides/two-nodes.md";
 
 function splitBrainText(
   { lives, livesWithTwo, worstTwice }: Findings,

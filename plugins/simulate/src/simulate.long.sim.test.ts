@@ -90,10 +90,11 @@ const json = async (files: Record<string, string | undefined>, given: TestOption
     assumptions: string[];
   };
 
-const page = (): string => readFileSync(new URL("../../../docs/simulate.md", import.meta.url), "utf8");
+const page = (): string =>
+  readFileSync(new URL("../../../plugins/simulate/README.md", import.meta.url), "utf8");
 
 describe("systole simulate with requested faults", () => {
-  it("has the options that docs/simulate.md names", async () => {
+  it("has the options that plugins/simulate/README.md names", async () => {
     const terminal = recordingTerminal();
     await runCommandLine(machine, ["simulate", "--help"], terminal);
     const options = new Set(terminal.written.out.match(/--[a-z][a-z-]+/g));
@@ -102,7 +103,7 @@ describe("systole simulate with requested faults", () => {
     expect([...explained].filter((option) => !options.has(option))).toEqual([]);
   });
 
-  it("prints for a killed daemon what docs/simulate.md shows", async () => {
+  it("prints for a killed daemon what plugins/simulate/README.md shows", async () => {
     const readme = readFileSync(new URL("../../../README.md", import.meta.url), "utf8");
     // The simulator signs its frames, so it needs no keys of nodes.
     const yaml = /```yaml\n([^]*?)sync:/
@@ -254,7 +255,7 @@ describe("systole simulate with random lives", () => {
     const { exitCode, out } = await simulated({ "ha.cf": WITHOUT_PING }, { lives: 5, seed: 1 });
     expect(exitCode).toBe(0);
     expect(out).toMatch(/Split brain in \d+ of 5 runs; the longest: \S+ for/);
-    expect(out).toContain("docs/witness.md");
+    expect(out).toContain("docs/guides/two-nodes.md");
   });
 
   it("simulates at least the hours given by --hours", async () => {

@@ -185,7 +185,7 @@ function assumptionsOf(
     ...(others.length > 0 ? [`${others.join(", ")}: grants every node that reaches it`] : []),
     ...(guardOf(model) === undefined && config !== undefined
       ? [
-          "the virtual IPs of a dead daemon stay on its node, because it has neither a guard nor a lease (docs/addresses.md)",
+          "the virtual IPs of a dead daemon stay on its node, because it has neither a guard nor a lease (docs/explanation/virtual-ips.md)",
         ]
       : []),
   ];

@@ -10,7 +10,7 @@ Exit codes: 0 equal · 2 files differ · 1 a node could not be compared · 102 n
 `;
 
 const SYNC_HELP = `
-\`sync\` in systole.yaml lists the files. docs/sync.md is the guide.
+\`sync\` in systole.yaml lists the files. docs/guides/sync-files.md is the guide.
 
 Examples:
   systole sync web                 copy from the node that serves web

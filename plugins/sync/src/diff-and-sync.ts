@@ -72,7 +72,7 @@ async function printComparison(comparison: Comparison, client: SyncClient, out: 
     out,
     isSynced
       ? `${advised`systole sync ${group}`} copies the files that \`sync\` lists from the serving node to the others.`
-      : "To have these files copied, list them under `sync` in systole.yaml (docs/sync.md).",
+      : "To have these files copied, list them under `sync` in systole.yaml (docs/guides/sync-files.md).",
   );
 }
 

@@ -85,7 +85,7 @@ export class SyncClient {
       );
     if (found.nodes.length === 0)
       throw fileRefusal(
-        `${name} has no known files; list them under \`sync\` in systole.yaml (docs/sync.md)`,
+        `${name} has no known files; list them under \`sync\` in systole.yaml (docs/guides/sync-files.md)`,
       );
     return found;
   }

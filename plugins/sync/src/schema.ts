@@ -61,7 +61,7 @@ export function syncSchema(parts: SchemaParts) {
       table(SyncedFiles, text(), "write a group and its files: `web: { paths: [/etc/nginx] }`"),
       atMost(MAX_SYNCED_GROUPS, "groups"),
     ),
-    "Files that are kept equal on all nodes, by group, e.g. `web: { paths: [/etc/nginx], copy: auto }`. See docs/sync.md.",
+    "Files that are kept equal on all nodes, by group, e.g. `web: { paths: [/etc/nginx], copy: auto }`. See docs/guides/sync-files.md.",
   );
 }
 

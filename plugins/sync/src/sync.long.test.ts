@@ -390,8 +390,8 @@ describe("`sync` in systole.yaml", () => {
     return problems.map(({ message }) => message);
   }
 
-  it("as docs/sync.md shows it needs only encrypted packets", () => {
-    const page = fs.readFileSync(new URL("../../../docs/sync.md", import.meta.url), "utf8");
+  it("as docs/guides/sync-files.md shows it needs only encrypted packets", () => {
+    const page = fs.readFileSync(new URL("../../../docs/guides/sync-files.md", import.meta.url), "utf8");
     expect(problemsOf(/```yaml\n([^`]*)/.exec(page)?.[1] ?? "")).toEqual([
       expect.stringContaining("systole keys seal"),
     ]);

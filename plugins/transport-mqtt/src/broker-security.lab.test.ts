@@ -118,48 +118,55 @@ describe.skipIf(WITHOUT_MOSQUITTO !== undefined)("with users and passwords", () 
   });
 });
 
-describe.skipIf(WITHOUT_MOSQUITTO !== undefined)("with the configuration of docs/mqtt.md", () => {
-  /** Returns the first code block of docs/mqtt.md with `mark` in its first line. */
-  function block(mark: string): string {
-    const text = readFileSync(new URL("../../../docs/mqtt.md", import.meta.url), "utf8");
-    const found = [...text.matchAll(/```[a-z]*\n([\s\S]*?)```/g)].find(([, body]) =>
-      body?.split("\n", 1)[0]?.includes(mark),
-    );
-    if (found?.[1] === undefined) throw new Error(`docs/mqtt.md has no block with ${mark} in its first line`);
-    return found[1];
-  }
-
-  it("a node can write only to its own topic and read its cluster's topics, and another client can do neither", async () => {
-    const acl = file("acl", block("/etc/mosquitto/systole.acl"));
-    const { ca, brokerCert, brokerKey, nodeCert: cert, nodeKey: key } = certificates;
-    const lines = block("/etc/mosquitto/conf.d/systole.conf")
-      .replaceAll("/etc/mosquitto/systole.acl", acl)
-      .replaceAll("/etc/mosquitto/ca.pem", ca)
-      .replaceAll("/etc/mosquitto/broker.pem", brokerCert)
-      .replaceAll("/etc/mosquitto/broker.key", brokerKey)
-      .split("\n");
-    const { port } = await broker({ lines: lines.filter((line) => !/^listener|^#/.test(line)) });
-    const at = { url: `mqtts://127.0.0.1:${port}`, ca, cert, key };
-    const other = { ...at, cert: certificates.otherCert, key: certificates.otherKey };
-    const alpha = await started(nodeAt(at, "alpha", { cluster: "shop" }));
-    const beta = await started(nodeAt(other, "beta", { cluster: "shop" }));
-    await alpha.transport.send(Buffer.from("hello"));
-    await until("the frame", () => beta.receiver.frames.includes("alpha: hello"));
-    // A client with alpha's certificate that uses the name beta, or the name of another cluster.
-    for (const [name, cluster] of [
-      ["beta", "shop"],
-      ["alpha", "bank"],
-    ] as const) {
-      const forger = await started(nodeAt({ ...at, clientId: "forger-{node}" }, name, { cluster }));
-      await expect(forger.transport.send(Buffer.from("forged"))).rejects.toThrow(/Not authorized/);
+describe.skipIf(WITHOUT_MOSQUITTO !== undefined)(
+  "with the configuration of plugins/transport-mqtt/README.md",
+  () => {
+    /** Returns the first code block of plugins/transport-mqtt/README.md with `mark` in its first line. */
+    function block(mark: string): string {
+      const text = readFileSync(
+        new URL("../../../plugins/transport-mqtt/README.md", import.meta.url),
+        "utf8",
+      );
+      const found = [...text.matchAll(/```[a-z]*\n([\s\S]*?)```/g)].find(([, body]) =>
+        body?.split("\n", 1)[0]?.includes(mark),
+      );
+      if (found?.[1] === undefined)
+        throw new Error(`plugins/transport-mqtt/README.md has no block with ${mark} in its first line`);
+      return found[1];
     }
-    const spy = await started(
-      nodeAt({ ...at, cert: certificates.spyCert, key: certificates.spyKey }, "spy", { cluster: "shop" }),
-    );
-    await alpha.transport.send(Buffer.from("again"));
-    await until("the frame", () => beta.receiver.frames.includes("alpha: again"));
-    await expect(spy.transport.send(Buffer.from("forged"))).rejects.toThrow(/Not authorized/);
-    expect(spy.receiver.frames).toEqual([]);
-    expect(beta.receiver.frames.join()).not.toContain("forged");
-  });
-});
+
+    it("a node can write only to its own topic and read its cluster's topics, and another client can do neither", async () => {
+      const acl = file("acl", block("/etc/mosquitto/systole.acl"));
+      const { ca, brokerCert, brokerKey, nodeCert: cert, nodeKey: key } = certificates;
+      const lines = block("/etc/mosquitto/conf.d/systole.conf")
+        .replaceAll("/etc/mosquitto/systole.acl", acl)
+        .replaceAll("/etc/mosquitto/ca.pem", ca)
+        .replaceAll("/etc/mosquitto/broker.pem", brokerCert)
+        .replaceAll("/etc/mosquitto/broker.key", brokerKey)
+        .split("\n");
+      const { port } = await broker({ lines: lines.filter((line) => !/^listener|^#/.test(line)) });
+      const at = { url: `mqtts://127.0.0.1:${port}`, ca, cert, key };
+      const other = { ...at, cert: certificates.otherCert, key: certificates.otherKey };
+      const alpha = await started(nodeAt(at, "alpha", { cluster: "shop" }));
+      const beta = await started(nodeAt(other, "beta", { cluster: "shop" }));
+      await alpha.transport.send(Buffer.from("hello"));
+      await until("the frame", () => beta.receiver.frames.includes("alpha: hello"));
+      // A client with alpha's certificate that uses the name beta, or the name of another cluster.
+      for (const [name, cluster] of [
+        ["beta", "shop"],
+        ["alpha", "bank"],
+      ] as const) {
+        const forger = await started(nodeAt({ ...at, clientId: "forger-{node}" }, name, { cluster }));
+        await expect(forger.transport.send(Buffer.from("forged"))).rejects.toThrow(/Not authorized/);
+      }
+      const spy = await started(
+        nodeAt({ ...at, cert: certificates.spyCert, key: certificates.spyKey }, "spy", { cluster: "shop" }),
+      );
+      await alpha.transport.send(Buffer.from("again"));
+      await until("the frame", () => beta.receiver.frames.includes("alpha: again"));
+      await expect(spy.transport.send(Buffer.from("forged"))).rejects.toThrow(/Not authorized/);
+      expect(spy.receiver.frames).toEqual([]);
+      expect(beta.receiver.frames.join()).not.toContain("forged");
+    });
+  },
+);

@@ -39,7 +39,7 @@ function webSchema(parts: SchemaParts) {
         'Ports that tell load balancers whether the node serves a group, e.g. `["http://:9665"]`.',
       ),
     }),
-    "The web UI, health checks and metrics, on every node, e.g. `{ cert: web.crt, key: web.key, users: { admin: { file: admin.hash } } }`. `systole web enable` writes it. Paths begin at the directory of this file. See docs/page.md.",
+    "The web UI, health checks and metrics, on every node, e.g. `{ cert: web.crt, key: web.key, users: { admin: { file: admin.hash } } }`. `systole web enable` writes it. Paths begin at the directory of this file. See docs/guides/monitoring.md.",
   );
 }
 

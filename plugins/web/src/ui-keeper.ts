@@ -122,7 +122,7 @@ class UiKeeper implements DaemonTask {
     if (state === "foreign") return { problem: SET_UP_BY_HAND };
     if (state === "missing")
       return {
-        instruction: `systemd has no systole-web.service for this daemon; link the unit (docs/service.md), or keep this running: ${this.unit.commandLine(web)}`,
+        instruction: `systemd has no systole-web.service for this daemon; link the unit (docs/reference/daemon.md), or keep this running: ${this.unit.commandLine(web)}`,
       };
     await this.unit.configure(web, starts);
     if (isChanged) await pause(this.context.machine.clock, REREAD_MS, this.stopping.signal);

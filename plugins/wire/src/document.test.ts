@@ -1,4 +1,4 @@
-// Runs the examples in docs/wire.md, and compares their output. `sniff` needs root; without it that test is skipped, except with CI=true.
+// Runs the examples in docs/internals/wire.md, and compares their output. `sniff` needs root; without it that test is skipped, except with CI=true.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, it, test } from "vitest";
@@ -7,7 +7,7 @@ import { machine } from "../../../daemon/src/testkit/real-machine.js";
 import { recordingTerminal } from "../../../daemon/src/testkit/recording-terminal.js";
 import { goldenScenario, isRoot, makeGoldenDirectory, WireNamespace } from "./testing/fixtures.js";
 
-const page = readFileSync(new URL("../../../docs/wire.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../docs/internals/wire.md", import.meta.url), "utf8");
 const examples = [...page.matchAll(/```console\n\$ systole (.*)\n([\s\S]*?)```/g)].map(
   ([, command = "", output = ""]) => ({ args: command.split(" "), output }),
 );

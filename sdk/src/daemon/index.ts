@@ -1,4 +1,4 @@
-/** The ports with which a plugin adds to the daemon and its command line. See docs/extend-the-daemon.md. @packageDocumentation */
+/** The ports with which a plugin adds to the daemon and its command line. See docs/reference/plugins.md. @packageDocumentation */
 export {
   clockText,
   dayText,

@@ -1,5 +1,5 @@
 // Calculates how long after a failure of the daemon its addresses are removed: by the kernel, which keeps an address only for a lease, and by the
-// address guard, a separate process. That must happen before another node takes over, but not because the daemon is slightly late. docs/addresses.md
+// address guard, a separate process. That must happen before another node takes over, but not because the daemon is slightly late. docs/explanation/virtual-ips.md
 // has the measurements.
 
 export interface Timings {

@@ -4,7 +4,7 @@
 const KEPT = 3;
 
 export interface Complaint {
-  /** The name of the check, such as `owners` (docs/testing.md), or `halt` if the simulation could not continue. */
+  /** The name of the check, such as `owners` (docs/internals/testing.md), or `halt` if the simulation could not continue. */
   readonly check: string;
   /** Simulated time. */
   readonly atMs: number;

@@ -85,7 +85,7 @@ export class LateServiceCheck implements Observer {
     );
   }
 
-  /** A witness without its store cannot tell what it has confirmed to the nodes that are down (docs/record.md). */
+  /** A witness without its store cannot tell what it has confirmed to the nodes that are down (docs/explanation/quorum.md). */
   private mayLackRecord(): boolean {
     const { nodes, plan } = this.cluster;
     const living = [...nodes.values()].filter(({ alive }) => alive);

@@ -246,7 +246,7 @@ function isHealthy({ alive, frozen, slowMs }: SimNode): boolean {
 
 /**
  * Finds nodes that believe a replayed frame. A signature does not prove when a frame was sent, so a node that has just started takes a replayed one
- * for a sign of life until it hears the sender itself (docs/security.md). Resources that it starts meanwhile are excused.
+ * for a sign of life until it hears the sender itself (docs/explanation/security.md). Resources that it starts meanwhile are excused.
  */
 export class ReplayVictims implements Observer {
   /** For each node, the peers that it has heard since its start: themselves, or only through replayed frames. */

@@ -15,7 +15,7 @@ import { designedPlan, type FrameDesign, type SimulatedQuorum } from "../cluster
 import { SimulatedCluster } from "../cluster.js";
 import { majorityOf, reachedOf, SimulatedWitness } from "../quorums.js";
 
-/** The fencing or quorum of a cluster. The promises of a cluster depend on it (docs/safety.md). */
+/** The fencing or quorum of a cluster. The promises of a cluster depend on it (docs/explanation/safety.md). */
 export type Protection = "nothing" | "ping" | "fencing" | "witness" | "majority";
 
 /**

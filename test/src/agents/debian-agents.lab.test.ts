@@ -57,7 +57,7 @@ function callsOf({ code }: Source): readonly string[] {
 describe.runIf(existsSync(AGENTS) || process.env["CI"] === "true")("Debian's agents", () => {
   const live = new AbortController().signal;
   const callers = existsSync(AGENTS) ? sources().filter((source) => callsOf(source).length > 0) : [];
-  const rows = readFileSync(new URL("../../../docs/ocf-agents.md", import.meta.url), "utf8")
+  const rows = readFileSync(new URL("../../../docs/reference/ocf-agents.md", import.meta.url), "utf8")
     .split("\n")
     .filter((line) => line.startsWith("| `"));
   const rowOf = (name: string): string =>

@@ -11,10 +11,11 @@ import { ADDRESS, YAML } from "./simulated-daemons.js";
 const NEW = "/etc/ha.d/new.yaml";
 const SECOND = "192.0.2.21";
 const MARK = `add --address ${SECOND} --service mark::shop`;
-/** The block of docs/apply.md below the comment `mark`. */
+/** The block of docs/guides/change-the-configuration.md below the comment `mark`. */
 const documented = (mark: string) =>
-  new RegExp(`<!-- ${mark} -->\n\`\`\`\\w+\n([^]*?)\`\`\``).exec(pageText("docs/apply.md"))?.[1] ??
-  `nothing marked ${mark}`;
+  new RegExp(`<!-- ${mark} -->\n\`\`\`\\w+\n([^]*?)\`\`\``).exec(
+    pageText("docs/guides/change-the-configuration.md"),
+  )?.[1] ?? `nothing marked ${mark}`;
 
 async function three() {
   const site = await joined(3, (one) => installScript(one, "mistaken", ["start", "stop"]));

@@ -116,7 +116,7 @@ class Run {
   private async checkRemains(): Promise<void> {
     const { cluster, crash } = this;
     const { record, groups } = await cluster.alpha.status();
-    // No process is left to end the move back, so it expires: docs/update.md.
+    // No process is left to end the move back, so it expires: docs/guides/maintenance.md.
     const mayExpire = crash?.victim !== "daemon" && crash?.step.includes("in return");
     this.require(!record?.wishes.some(({ forMs }) => !(mayExpire && forMs)), "the group has a move");
     this.require(Object.keys(record?.modes ?? {}).length === 0, "a node is in standby");
@@ -197,7 +197,7 @@ class Run {
     if (crash?.step !== step || (crash.visit ?? visit) !== visit) return;
     this.hasStruck = true;
     world.after(0, () => CRASHES[crash.victim](machine));
-    // Without systemd an operator starts a daemon that has crashed, or whose drill has lost its worker: docs/drill.md.
+    // Without systemd an operator starts a daemon that has crashed, or whose drill has lost its worker: plugins/drill/README.md.
     if (!machine.hasSystemd)
       world.after(crash.victim === "daemon" ? 600 : 20_000, () => startDaemon(machine));
   }

@@ -1,4 +1,4 @@
-// Rows of docs/safety.md, one after the other on one cluster: the daemon's clock is set, it hangs, and it is killed.
+// Rows of docs/explanation/safety.md, one after the other on one cluster: the daemon's clock is set, it hangs, and it is killed.
 import { declareScenarios } from "../lab/safety/declare-scenarios.js";
 import { inSequence } from "../lab/safety/scenarios.js";
 

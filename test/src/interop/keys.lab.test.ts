@@ -1,4 +1,4 @@
-// Changes keys beside heartbeat as docs/wire.md describes: list both keys, change one node after the other, remove the old key. heartbeat
+// Changes keys beside heartbeat as docs/internals/wire.md describes: list both keys, change one node after the other, remove the old key. heartbeat
 // changes first once, and Systole once.
 // @module-tag soak
 import type { Act } from "../lab-kit/acts.js";

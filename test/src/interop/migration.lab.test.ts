@@ -1,4 +1,4 @@
-// Follows docs/migrate.md line by line: a heartbeat cluster becomes a Systole cluster, and goes back.
+// Follows docs/guides/migrate-from-heartbeat.md line by line: a heartbeat cluster becomes a Systole cluster, and goes back.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { writeEnterProgram } from "../lab-kit/enter-program.js";
 import { describeInLab, PATIENCE_MS, runNamedAct } from "../lab-kit/in-lab.js";
@@ -25,7 +25,7 @@ async function follow(node: LabNode, line: string, path: string): Promise<void> 
   await runPrinted(node, line, path);
 }
 
-describeInLab("docs/migrate.md", () => {
+describeInLab("docs/guides/migrate-from-heartbeat.md", () => {
   let lab: Lab;
   let path: string;
 
@@ -36,7 +36,7 @@ describeInLab("docs/migrate.md", () => {
     if (reason !== undefined) throw new LabError(reason);
   });
 
-  const steps = stepsOf("migrate.md");
+  const steps = stepsOf("guides/migrate-from-heartbeat.md");
 
   it("has eight steps", () => {
     expect(steps.length).toBe(8);

@@ -1,4 +1,4 @@
-// docs/guides/bgp.md on three nodes in three subnets. The client's host is their router, and reaches the address only by the routes that BIRD learns.
+// docs/recipes/bgp.md on three nodes in three subnets. The client's host is their router, and reaches the address only by the routes that BIRD learns.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { cutsBetween } from "../lab-kit/faults.js";
@@ -14,7 +14,7 @@ type Name = keyof typeof SUBNETS;
 const NAMES = ["alpha", "bravo", "charlie"] as const;
 const ADDRESS = "203.0.113.10";
 const LONG = { timeout: 240_000 };
-const block = (name: string) => `${documented("docs/guides/bgp.md", name)}\n`;
+const block = (name: string) => `${documented("docs/recipes/bgp.md", name)}\n`;
 
 const ROUTER = `protocol device {}
 protocol kernel { ipv4 { export all; }; }

@@ -1,4 +1,4 @@
-// Follows docs/migrate-keepalived.md and docs/migrate-pacemaker.md line by line: running clusters of the real programs become Systole clusters, and
+// Follows docs/guides/migrate-from-keepalived.md and docs/guides/migrate-from-pacemaker.md line by line: running clusters of the real programs become Systole clusters, and
 // go back.
 // @module-tag soak
 import { cpSync } from "node:fs";
@@ -133,8 +133,9 @@ async function expectStates(master: string, cluster1: string): Promise<void> {
   expect(await Promise.all(NODE_NAMES.map(routing))).toEqual(master === "MASTER" ? [2, 0] : [0, 2]);
 }
 
-describeInLab("docs/migrate-keepalived.md", () => {
-  const step = (name: string): Promise<void> => follow("migrate-keepalived.md", name, PROGRAMS.keepalived);
+describeInLab("docs/guides/migrate-from-keepalived.md", () => {
+  const step = (name: string): Promise<void> =>
+    follow("guides/migrate-from-keepalived.md", name, PROGRAMS.keepalived);
 
   beforeAll(async () => {
     await open(PROGRAMS.keepalived);
@@ -287,8 +288,8 @@ chown hacluster:haclient /var/lib/pacemaker/cib/cib.xml`,
   isMain: ({ program }) => program === "pacemakerd",
 };
 
-describeInLab("docs/migrate-pacemaker.md", () => {
-  const step = (name: string): Promise<void> => follow("migrate-pacemaker.md", name, PACEMAKER);
+describeInLab("docs/guides/migrate-from-pacemaker.md", () => {
+  const step = (name: string): Promise<void> => follow("guides/migrate-from-pacemaker.md", name, PACEMAKER);
 
   beforeAll(async () => {
     await open(PACEMAKER);

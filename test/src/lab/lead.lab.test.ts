@@ -110,8 +110,8 @@ it("never has two leaders that run and are not aborted, and raises the epoch wit
   }
 });
 
-it("runs the example of docs/library.md, which says when its key is wrong", async () => {
-  const page = pageText("docs/library.md");
+it("runs the example of docs/reference/library.md, which says when its key is wrong", async () => {
+  const page = pageText("docs/reference/library.md");
   const code = /```js\n([^]*?)```/.exec(page)?.[1] ?? "";
   const witness = new Witness();
   await witness.start();

@@ -24,7 +24,7 @@ const imports = [
 ];
 const packageOf = (statement: string): string => /"@systole\/([\w-]+)/.exec(statement)?.[1] ?? "";
 const [, block = ""] =
-  /<!-- executed: libraries -->\s+```sh\n([^`]*)\n```/.exec(textOf("docs/install.md")) ?? [];
+  /<!-- executed: libraries -->\s+```sh\n([^`]*)\n```/.exec(textOf("docs/guides/install.md")) ?? [];
 const installations = [
   ...block.split("\n").map((line) => line.replace(/ +#.*/, "")),
   `npm install ${[...new Set(imports.map(packageOf))].map((name) => `./systole-${name}-*.tgz`).join(" ")}`,

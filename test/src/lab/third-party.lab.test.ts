@@ -237,11 +237,11 @@ describeInLab("a plugin outside the checkout", () => {
   });
 
   it(
-    "docs/write-a-plugin.md works line by line",
+    "docs/tutorials/first-plugin.md works line by line",
     async () => {
       await lab?.close();
       lab = await openPair({ variant: { resources: "10.10.180.220/24/eth0:0 lamp" } });
-      const steps = stepsOfPage("write-a-plugin.md");
+      const steps = stepsOfPage("tutorials/first-plugin.md");
       expect(steps.map(({ kind }) => kind)).toContain("file");
       for (const step of steps) {
         const { said, prints } = await follow(step);

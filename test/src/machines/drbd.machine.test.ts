@@ -1,4 +1,4 @@
-// docs/guides/drbd.md: DRBD of Debian's kernel with its unmodified agent and handlers, and ext4 on it: no row that a writer has flushed is lost in a switchover, after a
+// docs/recipes/drbd.md: DRBD of Debian's kernel with its unmodified agent and handlers, and ext4 on it: no row that a writer has flushed is lost in a switchover, after a
 // failure of the service, with the loss of a machine, or when a node with old data is left alone.
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,7 +16,7 @@ const PATIENCE = { timeout: 360_000, interval: 3000 };
 const NUMBERS = { alpha: 11, bravo: 12, charlie: 13 } as const;
 type Name = keyof typeof NUMBERS;
 
-const block = (name: string): string => documented("docs/guides/drbd.md", name);
+const block = (name: string): string => documented("docs/recipes/drbd.md", name);
 
 /** With times for an emulated processor. */
 const DRBD_CONF = `global { usage-count no; }\n${block("mirror")}\n`

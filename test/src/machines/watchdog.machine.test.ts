@@ -33,7 +33,7 @@ esac
 `;
 
 const onDisks = (name: string): string =>
-  documented("docs/guides/shared-disk.md", name)
+  documented("docs/recipes/shared-disk.md", name)
     .replace("/dev/disk/by-id/DATA", "/dev/vda")
     .replace("/dev/disk/by-id/MESSAGES", "/dev/vdb");
 

@@ -161,7 +161,7 @@ function preferencesXml(group: PlacementGroup, node: string): readonly string[] 
   return lines;
 }
 
-/** The scores of preferred nodes, as docs/many-nodes.md explains them. */
+/** The scores of preferred nodes, as docs/reference/placement.md explains them. */
 function worthOf({ prefer }: PlacementGroup, node: string): number {
   if (prefer === undefined) return 0;
   const entries: readonly (readonly [string, number])[] = Array.isArray(prefer)

@@ -47,7 +47,7 @@ explainFailures(() => all);
 
 it("takes the unit over on every node, and loses no request", async () => {
   const visit = await visitors.during(async () => {
-    await new Guide("systemd-service.md", all).type("add");
+    await new Guide("guides/add-a-service.md", all).type("add");
     await expectTaken("shop");
   });
   expect(visit.lost).toEqual([]);

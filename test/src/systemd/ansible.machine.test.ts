@@ -1,4 +1,4 @@
-// The playbook of docs/guides/ansible.md, run by Debian's Ansible over ssh.
+// The playbook of docs/recipes/ansible.md, run by Debian's Ansible over ssh.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
@@ -6,7 +6,7 @@ import { bootThree, explainFailures, type Three } from "./guide.js";
 import { Site } from "./site.js";
 import { healthy } from "./web-cluster.js";
 
-const GUIDE = "docs/guides/ansible.md";
+const GUIDE = "docs/recipes/ansible.md";
 
 let site: Site;
 let all: Three;

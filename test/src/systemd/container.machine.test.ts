@@ -1,4 +1,4 @@
-// The container image, built and run by the commands of docs/container.md. Each container has the network of a machine whose nginx always runs.
+// The container image, built and run by the commands of docs/recipes/container.md. Each container has the network of a machine whose nginx always runs.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
@@ -9,7 +9,7 @@ import { CACHE, Site, type Machine } from "./site.js";
 import { Visitors, writePages } from "./visitors.js";
 import { ADDRESS } from "./web-cluster.js";
 
-const PAGE = "docs/container.md";
+const PAGE = "docs/recipes/container.md";
 /** podman keeps everything in the site. The base image is the lab's Debian, whose cache has what the build installs. */
 const PREPARE = `mkdir -p /run/podman && cd /run/podman
 for directory in /var/lib/containers /var/tmp /dev/shm; do mkdir -p $directory && mount -t tmpfs none $directory; done

@@ -1,4 +1,4 @@
-// docs/guides/certbot.md, with Let's Encrypt's test server pebble, which runs on bravo.
+// docs/guides/sync-files.md, with Let's Encrypt's test server pebble, which runs on bravo.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Guide } from "./guide.js";
@@ -59,7 +59,7 @@ systemd-run -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=0 -E PEBBLE_AUTHZRE
 afterAll(() => site.close());
 
 it("gives the standby the first certificate, and no timer", async () => {
-  const guide = new Guide("certbot.md", [alpha, bravo]);
+  const guide = new Guide("guides/sync-files.md", [alpha, bravo]);
   await guide.type("timer");
   await guide.edit("handover", alpha);
   await guide.type("issue");

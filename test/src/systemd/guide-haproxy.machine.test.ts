@@ -1,4 +1,4 @@
-// docs/guides/haproxy.md, and on its cluster replace-a-machine.md and backup.md.
+// docs/recipes/haproxy.md, and on its cluster replace-a-machine.md and backup.md.
 // @module-tag soak
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DOWNLOAD_BYTES } from "../lab-kit/lasting-connections.js";
@@ -47,7 +47,7 @@ describe("HAProxy", () => {
   let guide: Guide;
 
   it("is set up, and passes a drill", async () => {
-    guide = new Guide("haproxy.md", all);
+    guide = new Guide("recipes/haproxy.md", all);
     await guide.type("install");
     await alpha.must(`cat >> ${CONFIGURATION}`, `${guide.block("haproxy.cfg")}\n`);
     await guide.type("cluster");
@@ -91,7 +91,7 @@ systemctl reload haproxy`);
 
 it("a dead machine is replaced without losing a request", async () => {
   await renew(bravo);
-  const guide = new Guide("replace-a-machine.md", all);
+  const guide = new Guide("guides/nodes.md", all);
   const visit = await visitors.during(async () => {
     await guide.type("replace");
     await guide.type("try");
@@ -124,7 +124,7 @@ describe("a backup", () => {
   }
 
   it("restores one node, which takes what has changed since", async () => {
-    guide = new Guide("backup.md", all);
+    guide = new Guide("guides/backup.md", all);
     await backUp(...all);
     await bravo.must(`sed -i 's|/healthz|&?new|; s|retries 5|retries 6|' /etc/ha.d/systole.yaml ${CONFIGURATION}
 systole sync web && systemctl reload haproxy && systole apply && systole ban web alpha`);
@@ -163,7 +163,7 @@ systole sync web && systemctl reload haproxy && systole apply && systole ban web
     await expect
       .poll(() => alpha.must("systole status"), PATIENCE)
       .toMatch(/bravo +offline.*charlie +offline/s);
-    await new Guide("replace-a-machine.md", all).type("two");
+    await new Guide("guides/nodes.md", all).type("two");
     await expect(visitors.servedBy("alpha")).resolves.toBeUndefined();
   });
 });

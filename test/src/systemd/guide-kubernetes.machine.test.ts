@@ -1,4 +1,4 @@
-// docs/guides/kubernetes-api.md. The machines cannot run containers, so kubeadm only writes its files, and systemd runs etcd and the API servers.
+// docs/recipes/kubernetes-api.md. The machines cannot run containers, so kubeadm only writes its files, and systemd runs etcd and the API servers.
 // @module-tag soak
 import { existsSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -56,7 +56,7 @@ describe.runIf(existsSync(PROGRAMS))("three control-plane nodes", () => {
   beforeAll(async () => {
     site = await Site.open();
     all = await bootThree(site);
-    guide = new Guide("kubernetes-api.md", all);
+    guide = new Guide("recipes/kubernetes-api.md", all);
     await guide.type("install");
     await Promise.all(
       all.map(async (machine) => {

@@ -1,4 +1,4 @@
-// docs/guides/postgresql-paf.md. The fence agent is Debian's; the ipmitool that it runs asks the site, which cuts the power of the machine.
+// docs/recipes/postgresql-paf.md. The fence agent is Debian's; the ipmitool that it runs asks the site, which cuts the power of the machine.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
@@ -35,7 +35,7 @@ async function expectStandbys(...standbys: readonly Machine[]): Promise<void> {
 beforeAll(async () => {
   site = await Site.open();
   all = await bootThree(site);
-  guide = new Guide("postgresql-paf.md", all);
+  guide = new Guide("recipes/postgresql-paf.md", all);
   site.host.spawn([process.execPath, "-e", CONTROLLERS, ...all.map(({ cgroup }) => cgroup)], "ignore");
   await guide.type("cluster");
   await guide.type("data");

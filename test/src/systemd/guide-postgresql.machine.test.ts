@@ -17,7 +17,7 @@ explainFailures(() => all);
 
 it("makes a cluster that switches over, and fails over when the primary loses its power", async () => {
   const [alpha, bravo, charlie] = all;
-  const guide = new Guide("postgresql.md", all);
+  const guide = new Guide("guides/postgresql.md", all);
   const sql = (statement: string) => `cd /; runuser -u postgres -- psql -XAtqc '${statement}'`;
   await guide.type("cluster");
   await guide.type("try");

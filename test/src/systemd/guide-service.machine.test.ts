@@ -1,4 +1,4 @@
-// docs/guides/systemd-service.md, with a unit of which Systole knows nothing.
+// docs/guides/add-a-service.md, with a unit of which Systole knows nothing.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
@@ -24,7 +24,7 @@ let visitors: Visitors;
 beforeAll(async () => {
   site = await Site.open();
   all = await bootThree(site);
-  guide = new Guide("systemd-service.md", all);
+  guide = new Guide("guides/add-a-service.md", all);
   await Promise.all(
     all.map(async (machine) => {
       await machine.install("nginx", "curl");

@@ -1,4 +1,4 @@
-// docs/guides/two-guests.md. These machines share the kernel of the host, so their watchdogs are stand-ins that cut the power. The kernel's own
+// docs/guides/two-nodes.md. These machines share the kernel of the host, so their watchdogs are stand-ins that cut the power. The kernel's own
 // watchdog is tested in test/src/machines.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -35,7 +35,7 @@ async function bothArmed(): Promise<void> {
 beforeAll(async () => {
   site = await Site.open();
   all = await bootThree(site);
-  guide = new Guide("two-guests.md", all);
+  guide = new Guide("guides/two-nodes.md", all);
   await guide.type("install");
   for (const guest of all.slice(0, 2)) await Promise.all([giveWatchdog(guest), writePages(guest)]);
   await guide.type("cluster");

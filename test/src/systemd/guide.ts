@@ -1,4 +1,4 @@
-// Follows a page of docs/guides on the machines of a site, as its reader would.
+// Follows a page of the manual on the machines of a site, as its reader would.
 import { afterEach } from "vitest";
 import { isMap, isSeq, parseDocument, type YAMLMap } from "yaml";
 import { documented } from "../lab-kit/page-steps.js";
@@ -34,7 +34,7 @@ export class Guide {
   ) {}
 
   block(name: string): string {
-    return documented(`docs/guides/${this.page}`, name);
+    return documented(`docs/${this.page}`, name);
   }
 
   /** Types each line of a block on the machines that its comment names, or on those of the line before. Returns what the last command has printed. */

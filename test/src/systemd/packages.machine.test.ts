@@ -95,7 +95,7 @@ it("the RPM is installed, upgraded under its daemon, and removed", async () => {
 it("the archive runs where it is unpacked, and is upgraded there", async () => {
   await machine.install("nftables");
   await machine.receive(builtPackage("archive"));
-  const commands = documented("docs/install.md", "archive");
+  const commands = documented("docs/guides/install.md", "archive");
   await machine.must(commands);
   await serve();
   await machine.must(`${commands.split("\n")[0]}\nsystole restart-daemon`);

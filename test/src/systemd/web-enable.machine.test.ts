@@ -1,4 +1,4 @@
-// `systole web enable` as docs/page.md describes it, in a cluster that `init` and `join` have made. The tests build on each other.
+// `systole web enable` as docs/guides/monitoring.md describes it, in a cluster that `init` and `join` have made. The tests build on each other.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { documented } from "../lab-kit/page-steps.js";
@@ -98,7 +98,7 @@ it("leaves a page alone that was set up by hand, and says how to replace it", as
 
 it("serves the web UI on every node after one command, moves a group from it, and loses no request", async () => {
   const visit = await visitors.during(async () => {
-    const said = await bravo.must(documented("docs/page.md", "enable"));
+    const said = await bravo.must(documented("docs/guides/monitoring.md", "enable"));
     admin = `admin:${passwordIn(said)}`;
     await trust(bravo, said);
     expect(said).toContain(`web UI       https://${ADDRESS}:9664\n`);
@@ -135,7 +135,7 @@ it("keeps the key and the password from other users, the record, the log and a r
 
 it("takes users, passwords and certificates without a restart, and deletes the former files", async () => {
   const before = await pids();
-  const reader = `prometheus:${passwordIn(await charlie.must(documented("docs/monitoring.md", "enable")))}`;
+  const reader = `prometheus:${passwordIn(await charlie.must(documented("docs/guides/monitoring.md", "enable")))}`;
   expect(await statuses(reader)).toEqual(["200", "200", "200"]);
   expect(await move(reader, "alpha")).toMatch(/403$/);
   await alpha.must("systole web disable --user prometheus");
@@ -166,7 +166,7 @@ it("leaves nothing on a machine that leaves, and comes to one that joins", async
 });
 
 it("answers probes, and names a node whose page has stopped", async () => {
-  await alpha.must(documented("docs/monitoring.md", "probe"));
+  await alpha.must(documented("docs/guides/monitoring.md", "probe"));
   const probed = await Promise.all(all.map(({ address }) => curl(`http://${address}:9665/group/web`)));
   expect(probed.toSorted()).toEqual(["200", "503", "503"]);
   await bravo.must("systemctl stop systole-web");

@@ -64,7 +64,7 @@ describe("the documentation", () => {
   });
 
   it("gives a reason and a cost for each decision, in at most 20 lines", () => {
-    const decisions = textOf("docs/decisions.md")
+    const decisions = textOf("docs/internals/decisions.md")
       .split(/^## /m)
       .flatMap((subject) => subject.split(/^### /m).slice(1));
     expect(decisions.length).toBeGreaterThan(0);

@@ -13,9 +13,9 @@ function dependencies(json: Readonly<Record<string, unknown>>): Versions {
   return Object.assign({}, ...KINDS.map((kind) => (json[kind] ?? {}) as Versions)) as Versions;
 }
 
-/** Returns the packages in the table of docs/decisions.md. */
+/** Returns the packages in the table of docs/internals/decisions.md. */
 function documented(): readonly string[] {
-  return [...textOf("docs/decisions.md").matchAll(/^\| `([^`]+)` \|/gm)].flatMap(([, name]) =>
+  return [...textOf("docs/internals/decisions.md").matchAll(/^\| `([^`]+)` \|/gm)].flatMap(([, name]) =>
     name === undefined ? [] : [name],
   );
 }
@@ -60,7 +60,7 @@ describe("package.json files", () => {
     expect([...versions], "run scripts/set-version.mjs").toEqual([SDK_VERSION]);
   });
 
-  it("require only packages that docs/decisions.md explains, and all of them", () => {
+  it("require only packages that docs/internals/decisions.md explains, and all of them", () => {
     const used = new Set(
       manifests
         .flatMap(({ json }) => Object.keys(dependencies(json)))

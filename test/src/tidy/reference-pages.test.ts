@@ -1,9 +1,9 @@
-// Makes docs/errors.md and docs/limits.md from comments in the source. `npm run test:unit -- reference-pages --update` writes them.
+// Makes docs/reference/errors.md and docs/reference/limits.md from comments in the source. `npm run test:unit -- reference-pages --update` writes them.
 import { durationText, ERROR_CODES } from "@systole/core/ports";
 import { expect, it } from "vitest";
 import { sources, textOf } from "./repository.js";
 
-it("docs/errors.md has every error code", async () => {
+it("docs/reference/errors.md has every error code", async () => {
   const found = [...textOf("core/src/ports/errors.ts").matchAll(/((?: {2}\/\/ .*\n)+) {2}"(\w+)",/g)];
   expect(found.map(([, , code]) => code)).toEqual(ERROR_CODES);
   const sections = found.map(([, comment = "", code]) => `## ${code}\n\n${comment.replaceAll("  // ", "")}`);
@@ -15,7 +15,7 @@ This page is made from the program. Look up the code of a failure in the log or 
 A \`SystoleError\` has a \`code\`, a \`message\` for people, and for programs \`details\` and \`retryable\`. A retryable call may succeed later without a
 change. Messages may change between versions; codes do not.
 
-${sections.join("\n")}`).toMatchFileSnapshot("../../../docs/errors.md");
+${sections.join("\n")}`).toMatchFileSnapshot("../../../docs/reference/errors.md");
 });
 
 /** The comment of a constant or property: `@limit Section: What is bounded. What happens beyond it.` The name tells the unit. */
@@ -44,7 +44,7 @@ function valueText(name: string, product: string): string {
   return `${(value / 1024 ** power).toLocaleString("en")} ${["bytes", "KiB", "MiB"][power]}`;
 }
 
-it("docs/limits.md has every limit that is marked in the source", async () => {
+it("docs/reference/limits.md has every limit that is marked in the source", async () => {
   const code = sources
     .filter(({ path }) => !path.endsWith(".test.ts"))
     .map(({ text }) => text)
@@ -64,5 +64,5 @@ it("docs/limits.md has every limit that is marked in the source", async () => {
 This page is made from the program. It lists the limits that an operator can meet. Every other queue, retry and size is bounded too, by a constant
 beside its code. The limits of single keys are in [the reference of systole.yaml](systole-yaml-keys.md).
 
-${tables.map(({ text }) => text).join("\n")}`).toMatchFileSnapshot("../../../docs/limits.md");
+${tables.map(({ text }) => text).join("\n")}`).toMatchFileSnapshot("../../../docs/reference/limits.md");
 });

@@ -1,4 +1,4 @@
-// Tests that the table of attacks in docs/testing.md names existing tests and fuzz targets.
+// Tests that the table of attacks in docs/internals/testing.md names existing tests and fuzz targets.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -19,7 +19,7 @@ function quoted(cell: string): readonly string[] {
 }
 
 describe("the table of attacks", () => {
-  const rows = rowsUnder("docs/testing.md", "Attacks on other cluster managers");
+  const rows = rowsUnder("docs/internals/testing.md", "Attacks on other cluster managers");
 
   it("has a weakness, a protection and a test in each row", () => {
     expect(rows.length).toBeGreaterThanOrEqual(15);

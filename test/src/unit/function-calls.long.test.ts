@@ -1,4 +1,4 @@
-// How often two machines call a node in a function, and how often it writes its state: the figures in docs/function-node.md.
+// How often two machines call a node in a function, and how often it writes its state: the figures in plugins/transport-http/README.md.
 import { HttpClient } from "@systole/sdk/functions/node";
 import { readFileSync } from "node:fs";
 import authClassic from "@systole/auth-classic";
@@ -51,7 +51,7 @@ function machine(self: string, hub: MemoryHub, clock: VirtualClock): Plugin {
   });
 }
 
-it("calls and writes are as frequent as docs/function-node.md says", async () => {
+it("calls and writes are as frequent as plugins/transport-http/README.md says", async () => {
   const [clock, hub, cell] = [new VirtualClock(), new MemoryHub(), new MemoryCell()];
   const counted = { calls: 0, writes: 0 };
   let underWay = 0;
@@ -107,7 +107,7 @@ it("calls and writes are as frequent as docs/function-node.md says", async () =>
   await pass(30 * KEEPALIVE_MS);
   const before = { ...counted };
   await pass(COUNTED_MS);
-  const page = readFileSync(new URL("../../../docs/function-node.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../plugins/transport-http/README.md", import.meta.url), "utf8");
   const [, calls, writes] = /^\| 5 s \| ([\d.]+) million \| ([\d.]+) million/m.exec(page) ?? [];
   const aMonth = (count: number): number => (count * MONTH_MS) / COUNTED_MS / 1e6;
   // When machines send at the same time, some acknowledgements need no call of their own.

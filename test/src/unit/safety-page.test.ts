@@ -1,9 +1,9 @@
-// docs/safety.md lists exactly the rows of the safety tests, by name.
+// docs/explanation/safety.md lists exactly the rows of the safety tests, by name.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { SCENARIOS } from "../lab/safety/scenarios.js";
 
-const PAGE = readFileSync(new URL("../../../docs/safety.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../docs/explanation/safety.md", import.meta.url), "utf8");
 
 /** The cells of each row of the first table after `mark`, without the line below its heading. */
 function table(mark: string): readonly (readonly string[])[] {
@@ -18,7 +18,7 @@ function table(mark: string): readonly (readonly string[])[] {
     .map((row) => row.split(" | ").map((cell) => cell.replaceAll("|", "").trim()));
 }
 
-describe("docs/safety.md", () => {
+describe("docs/explanation/safety.md", () => {
   it("names a test in every row, and every test", () => {
     const named = table("## What holds")
       .slice(1)

@@ -113,7 +113,7 @@ export class FencingCases {
   /** An operator requests a fence. Answered when it has succeeded or failed. */
   wanted(id: number, node: string, nowMs: number): void {
     if (!this.init.configured)
-      return this.answer(id, false, "no fence device is configured; see docs/fencing.md");
+      return this.answer(id, false, "no fence device is configured; see docs/guides/fencing.md");
     if (this.leaving) return this.answer(id, false, LEAVING);
     this.open(node, "operator", "an operator asked for it", 0, nowMs);
     const open = this.cases.get(node);

@@ -1,4 +1,4 @@
-// The rules for a node that does not reach all peers, as a table: the first row that matches decides. docs/engine-rules.md prints the table, and a test
+// The rules for a node that does not reach all peers, as a table: the first row that matches decides. docs/internals/engine-rules.md prints the table, and a test
 // compares both.
 import type { IsolationPolicy } from "../../ports/index.js";
 

@@ -1,5 +1,5 @@
 // The cluster state on one node: what the cluster must not forget. Read this file first. The nodes agree on it in one of two ways, and change between
-// them by themselves: by-consensus.ts where there is a majority, by-merging.ts elsewhere. docs/record.md states what each guarantees.
+// them by themselves: by-consensus.ts where there is a majority, by-merging.ts elsewhere. docs/explanation/quorum.md states what each guarantees.
 import { eventEffect } from "../../events/index.js";
 import {
   type AgreementView,

@@ -1,4 +1,4 @@
-// The messages of a transfer. docs/wire.md describes them. Pieces and requests are not numbered, because the receiver repeats its request.
+// The messages of a transfer. docs/internals/wire.md describes them. Pieces and requests are not numbered, because the receiver repeats its request.
 import { byteJson, type ByteString } from "../../message/index.js";
 import { type Message, textField, textMessage } from "../../ports/index.js";
 import { TRANSFER_LIMITS } from "../limits.js";

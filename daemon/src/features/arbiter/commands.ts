@@ -9,7 +9,7 @@ Examples:
   systole arbiter add arbiter https://web-arbiter.example.workers.dev/
   systole node delete arbiter                   remove it again
 
-docs/function-node.md is the guide.
+plugins/transport-http/README.md is the guide.
 `;
 
 export const commands: Commands = (program, terminal, machine) => {

@@ -1,4 +1,4 @@
-// Makes docs/systole-yaml-keys.md from the schema. `npm run test:unit -- keys-page --update` writes it.
+// Makes docs/reference/systole-yaml-keys.md from the schema. `npm run test:unit -- keys-page --update` writes it.
 import { expect, it } from "vitest";
 import type { Schema } from "../../kit/schemas.js";
 import { everyKey } from "../../node/config/systole-yaml/schema-keys.js";
@@ -69,14 +69,14 @@ function section(path: string): string {
   ];
   const text = description
     .replace(/ Default:? `[^`]+`\./, "")
-    .replaceAll(/docs\/([\w-]+\.md)(#[\w-]+)?/g, "[$1]($1$2)");
+    .replaceAll(/((?:docs|plugins)\/[\w/-]+\.md)(#[\w-]+)?/g, "[$1](../../$1$2)");
   const heading = `${path.includes(".") ? "###" : "##"} \`${path}\``;
   return [heading, facts.filter(Boolean).join(" "), text, ...(path === "preset" ? [PRESET_TABLE] : [])].join(
     "\n\n",
   );
 }
 
-it("docs/systole-yaml-keys.md has every key", async () => {
+it("docs/reference/systole-yaml-keys.md has every key", async () => {
   const top = everyKey(machine.installation).filter((path) => !path.includes("."));
   await expect(`# Keys of systole.yaml
 
@@ -87,5 +87,5 @@ A dot separates a key from the key above it, also in the entries of a list. Capi
 ${top.map((key) => `[\`${key}\`](#${key})`).join(" · ")}
 
 ${everyKey(machine.installation).map(section).join("\n\n")}
-`).toMatchFileSnapshot("../../../../docs/systole-yaml-keys.md");
+`).toMatchFileSnapshot("../../../../docs/reference/systole-yaml-keys.md");
 });

@@ -1,4 +1,4 @@
-// The items of docs/production.md that the configuration and the known ports can answer. Each gap may be intended, so it is a warning.
+// The items of docs/guides/production.md that the configuration and the known ports can answer. Each gap may be intended, so it is a warning.
 import { type ClusterModel, specOf } from "@systole/core";
 import { writtenName } from "@systole/core/ports";
 import type { Machine } from "../../kit/machine.js";

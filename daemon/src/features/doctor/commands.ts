@@ -5,7 +5,7 @@ import type { DoctorOptions } from "./doctor.js";
 
 const AFTER_HELP = `
 Run it as root on any node. It examines all nodes, and changes nothing.
-Its warnings follow the checklist in docs/production.md, and change no exit code.
+Its warnings follow the checklist in docs/guides/production.md, and change no exit code.
 Exit codes are those of \`systole status --check\`: 0 nothing found, 190 something found, 7 a group is not served.
 `;
 

@@ -13,7 +13,7 @@ Examples:
   systole fence confirm cluster1 --yes   confirm that you have made sure that the node is off
   systole fence history            show past fences, with the reason and the result of each
 
-docs/fencing.md is the guide.
+docs/guides/fencing.md is the guide.
 `;
 
 export const commands: Commands = (program, terminal, machine) => {

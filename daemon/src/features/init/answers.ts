@@ -117,7 +117,7 @@ export function judgeTogether(answers: Answers): string | undefined {
   if (new Set(names).size < names.length) return "two nodes have the same name; give each its own";
   if (new Set(addresses).size < addresses.length) return "two nodes have the same address; give each its own";
   if (watchdog && nodes.length === 2)
-    return "--watchdog needs a third vote, or each side of a network partition would count the other as fenced; list three nodes, or leave it out and add a witness or a shared disk later (docs/watchdog.md)";
+    return "--watchdog needs a third vote, or each side of a network partition would count the other as fenced; list three nodes, or leave it out and add a witness or a shared disk later (docs/guides/fencing.md)";
   const own = held
     .map((address) => address.split("/")[0] ?? "")
     .find((address) => addresses.includes(address));

@@ -29,6 +29,6 @@ export function cloudHint(files: Files, directory: string = DMI): string | undef
   const [, name, remedy] = CLOUDS.find(([pattern]) => pattern.test(said)) ?? [];
   return (
     name &&
-    `This machine is in ${name}, whose network does not let a virtual IP move by itself. So that clients reach it, ${remedy} (docs/guides/clouds.md).`
+    `This machine is in ${name}, whose network does not let a virtual IP move by itself. So that clients reach it, ${remedy} (docs/recipes/clouds.md).`
   );
 }

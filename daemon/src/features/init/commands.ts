@@ -7,7 +7,7 @@ Without --node, this machine becomes a running cluster, and the command prints t
   systole init --address 192.0.2.10 --service nginx
 It changes nothing if the machine has that configuration already.
 
-In a cloud, its API moves the virtual IP (docs/guides/clouds.md):
+In a cloud, its API moves the virtual IP (docs/recipes/clouds.md):
   systole init --cloud aws --address 203.0.113.10 --service nginx
 
 With --node for other nodes, it only writes files with a shared key, which you copy to them:

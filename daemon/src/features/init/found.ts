@@ -270,7 +270,7 @@ async function filesSentences(machine: Machine, model: ClusterModel): Promise<re
   return needsOnMachine(machine, model).then(
     (needs) => needsSentences(needs, copied),
     (error: unknown) => [
-      `The files of the service were not found (${errorText(error)}); list them under \`sync\` (docs/sync.md).`,
+      `The files of the service were not found (${errorText(error)}); list them under \`sync\` (docs/guides/sync-files.md).`,
     ],
   );
 }

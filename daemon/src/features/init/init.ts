@@ -316,7 +316,7 @@ function watchdogHint({ nodes, watchdog }: Answers, options: InitOptions, parts:
   const how = hasMajority(nodes)
     ? "add `fencing: { watchdog: true }`, as --watchdog does"
     : "add a witness as the third vote, and `fencing: { watchdog: true }`";
-  return `\nThis machine has a watchdog, which can fence it without a power switch.\nTo use it, ${how} (docs/watchdog.md).\n`;
+  return `\nThis machine has a watchdog, which can fence it without a power switch.\nTo use it, ${how} (docs/guides/fencing.md).\n`;
 }
 
 const ROUTES = "/proc/net/route";

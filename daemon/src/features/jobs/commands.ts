@@ -9,7 +9,7 @@ import { addExclusive, addShared, parseNames, spanOption } from "./job-options.j
 
 const UPDATE_HELP = `
 Each node hands its groups over, runs the command as root, reboots if needed, passes \`systole doctor\`, and takes its groups back.
-The update stops at the first problem. docs/update.md is the guide.
+The update stops at the first problem. docs/guides/maintenance.md is the guide.
 
 Examples:
   systole update -- sh -c 'apt-get update && apt-get -y upgrade'

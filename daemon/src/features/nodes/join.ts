@@ -257,7 +257,7 @@ export async function reach(
       reason =
         errnoOf(error) === "ECONNREFUSED"
           ? `${host} has no open invitation on TCP port ${port}, so the token is used or expired, or a firewall is in the way; run \`systole invite\` there for a new one`
-          : `TCP port ${port} of ${host} cannot be used (${errorText(error)}); check the address and the firewall (docs/ports.md), and try again`;
+          : `TCP port ${port} of ${host} cannot be used (${errorText(error)}); check the address and the firewall (docs/reference/daemon.md), and try again`;
     }
     socket.destroy();
     if (signal.aborted || machine.clock.nowMs() + RETRY_MS > untilMs)

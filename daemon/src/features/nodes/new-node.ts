@@ -278,7 +278,7 @@ export class NewNode {
       return ended;
     });
     this.say(
-      `started the daemon in the background, with the log ${this.logPath}; nothing starts it at boot (docs/service.md)`,
+      `started the daemon in the background, with the log ${this.logPath}; nothing starts it at boot (docs/reference/daemon.md)`,
     );
   }
 

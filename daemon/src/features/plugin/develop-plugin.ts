@@ -276,7 +276,7 @@ export function clusterFor(
     (name) => `  ${keyText(name)}: { agent: ${inline(name)}, monitor: { every: 2s } }\n`,
   );
   const groups = agents.length === 0 ? "" : `groups:\n  dev: { resources: ${inline(agents)} }\n`;
-  return `# The cluster in which \`systole plugin dev\` runs this plugin. Change it as you like; docs/systole-yaml.md explains the keys.
+  return `# The cluster in which \`systole plugin dev\` runs this plugin. Change it as you like; docs/reference/systole-yaml.md explains the keys.
 cluster: dev
 nodes: ${inline(Object.fromEntries(nodes.map((node) => [node, {}])))}
 media:

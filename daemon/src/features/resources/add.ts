@@ -348,7 +348,7 @@ async function copyFor(
     );
   const noteOf = (): string => {
     if (paths.length === 0)
-      return `${names} is not copied; docs/sync.md says how to keep it the same on all nodes`;
+      return `${names} is not copied; docs/guides/sync-files.md says how to keep it the same on all nodes`;
     if (isDue)
       return `copy ${names} from ${node} to the other nodes${isFirst ? ", now and after each change" : ""}`;
     if (isAuto)

@@ -30,7 +30,7 @@ OK: 10.10.180.220/24/eth0:0 is served. The cluster is stable.
 `);
   });
 
-  it("begins with an outage and advice, as shown in docs/troubleshooting.md", async () => {
+  it("begins with an outage and advice, as shown in docs/guides/troubleshooting.md", async () => {
     const sample = JSON.parse(
       JSON.stringify(sampleStatus()).replaceAll("master", "alpha").replaceAll("cluster1", "bravo"),
     ) as ReturnType<typeof sampleStatus>;

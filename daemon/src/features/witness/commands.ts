@@ -20,7 +20,7 @@ Examples:
 The witness derives the keys of all clusters from its secret, which is in a file that only its user can read, or in the variable
 SYSTOLE_WITNESS_SECRET. Do not copy the secret to the nodes.
 
-docs/witness.md is the guide.
+docs/guides/two-nodes.md is the guide.
 `;
 
 const CLUSTER = "the name of the cluster at the witness: letters, digits, _ . and -";

@@ -54,7 +54,7 @@ export async function initWitness(
   try {
     if (systemctl === undefined)
       throw new Error(
-        "this machine has no systemd; run `systole witness` in the foreground (docs/witness.md)",
+        "this machine has no systemd; run `systole witness` in the foreground (docs/guides/two-nodes.md)",
       );
     const secretFile = join(root, SECRET_FILE);
     const isNew = !machine.files.blocking.exists(secretFile);

@@ -147,8 +147,11 @@ describe("systole check with MQTT brokers", () => {
     expect(out).not.toContain("s3cret");
   });
 
-  it("accepts the examples in docs/mqtt.md", async () => {
-    const text = readFileSync(new URL("../../../../docs/mqtt.md", import.meta.url), "utf8");
+  it("accepts the examples in plugins/transport-mqtt/README.md", async () => {
+    const text = readFileSync(
+      new URL("../../../../plugins/transport-mqtt/README.md", import.meta.url),
+      "utf8",
+    );
     const [haCf] = /(?<=```text\n)# ha\.cf\n[^`]+/.exec(text) ?? [];
     const [yaml] = /(?<=```yaml\n)# systole\.yaml[^`]+/.exec(text) ?? [];
     if (haCf === undefined || yaml === undefined) throw new Error("the blocks are not there");

@@ -39,7 +39,7 @@ export function failoverSentence(model: ClusterModel, hasConsensus: boolean): st
     return `If the primary fails, a replica takes over automatically. ${quorumSentence(model)}`;
   return nodes.length === 2
     ? `Two nodes ${NO_FAILOVER}.`
-    : `Without a majority as their quorum, the ${nodes.length} nodes switch over, but do not fail over automatically; docs/partitions.md shows how to add one.`;
+    : `Without a majority as their quorum, the ${nodes.length} nodes switch over, but do not fail over automatically; docs/explanation/quorum.md shows how to add one.`;
 }
 
 export function quorumSentence(model: ClusterModel): string {
@@ -59,7 +59,7 @@ export function quorumSentence(model: ClusterModel): string {
   if (count === 2 && !isDecided && (twoNodes !== undefined || !hasVotes))
     return `With two nodes either can fail, but ${risk} during a network partition; ${THIRD_VOTE}.`;
   if (!hasVotes && !isDecided)
-    return `The ${count} nodes have no quorum, so several may serve during a network partition; docs/partitions.md shows how to add one.`;
+    return `The ${count} nodes have no quorum, so several may serve during a network partition; docs/explanation/quorum.md shows how to add one.`;
   if (!hasVotes) return `The quorum ${quorums.join(" and ")} decides which of the ${count} nodes may serve.`;
   if (count === 2 && !hasDevice)
     return `Two nodes have no majority, so the failure of one can stop the other; ${THIRD_VOTE}.`;

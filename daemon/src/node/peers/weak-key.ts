@@ -12,7 +12,7 @@ type Context = Pick<DaemonContext, "directories" | "isSealed">;
 const LEAST_KEY_LENGTH = 32;
 const FILE = "weak-key-used";
 const TEXT = `This node has received keys while authkeys had a key of fewer than ${LEAST_KEY_LENGTH} characters.
-Even with encrypted packets it runs the updates of other nodes, and copies files, only if allow-updates exists (docs/security.md).
+Even with encrypted packets it runs the updates of other nodes, and copies files, only if allow-updates exists (docs/explanation/security.md).
 `;
 
 /** Must be called before a key that came in a call is stored. Every key in authkeys counts, because each is accepted. */

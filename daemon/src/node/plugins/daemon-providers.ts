@@ -44,7 +44,7 @@ export class Providers implements Registered {
       const service = lookup(token);
       if (service !== undefined) return service;
       throw new Error(
-        `${provided.token.port} "${provided.name}" of the plugin ${this.plugin.name} cannot inject ${token.port}; see docs/extend-the-daemon.md`,
+        `${provided.token.port} "${provided.name}" of the plugin ${this.plugin.name} cannot inject ${token.port}; see docs/reference/plugins.md`,
       );
     };
     return (this.made.get(provided) ??

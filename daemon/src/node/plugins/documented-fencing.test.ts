@@ -18,7 +18,7 @@ import { machine } from "../../testkit/real-machine.js";
 import { systoleYamlSchema } from "../config/systole-yaml/schema.js";
 
 const PAGES = [
-  "docs/fencing.md",
+  "docs/guides/fencing.md",
   ...["agents", "function", "meatware", "stonith", "suicide"].map(
     (name) => `plugins/fence-${name}/README.md`,
   ),

@@ -11,7 +11,7 @@ import { loadedFrom, makeHaDirectory } from "../../testkit/seed-files.js";
 import { systoleYamlSchema } from "../config/systole-yaml/schema.js";
 
 const PAGES = [
-  "docs/functions.md",
+  "plugins/agent-function/README.md",
   "plugins/agent-function/README.md",
   "plugins/fence-function/README.md",
   "plugins/notifier-function/README.md",
@@ -52,9 +52,9 @@ describe("the documentation of functions", () => {
   });
 });
 
-describe("docs/functions.md", () => {
+describe("plugins/agent-function/README.md", () => {
   it("shows a systole.yaml that defines the resource in haresources", () => {
-    const [yaml] = examples("docs/functions.md");
+    const [yaml] = examples("plugins/agent-function/README.md");
     const directory = makeHaDirectory({ "systole.yaml": yaml, haresources: "master www\n" });
     const { model, problems } = loadedFrom(directory);
     expect(problems).toEqual([]);
@@ -65,7 +65,9 @@ describe("docs/functions.md", () => {
     expect(model?.providers).toMatchObject({ fenceDevices: ["power"], notifiers: ["pager"] });
   });
 
-  const files = [...textOf("docs/functions.md").matchAll(/<!-- file (\S+) -->\n\n```ts\n([\s\S]*?)```/g)];
+  const files = [
+    ...textOf("plugins/agent-function/README.md").matchAll(/<!-- file (\S+) -->\n\n```ts\n([\s\S]*?)```/g),
+  ];
 
   it.each(files.map(([, path = "", shown = ""]) => ({ path, shown })))(
     "shows the present text of $path",

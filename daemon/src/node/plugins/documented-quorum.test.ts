@@ -1,12 +1,12 @@
-// Checks that the plugins accept the examples of quorums in docs/partitions.md.
+// Checks that the plugins accept the examples of quorums in docs/explanation/quorum.md.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { composedQuorums } from "../../testkit/documented-plugins.js";
 
-const page = readFileSync(new URL("../../../../docs/partitions.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../../docs/explanation/quorum.md", import.meta.url), "utf8");
 const examples = [...page.matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, text]) => text ?? "");
 
-describe("the quorums in docs/partitions.md", () => {
+describe("the quorums in docs/explanation/quorum.md", () => {
   it("have three examples", () => {
     expect(examples).toHaveLength(3);
   });

@@ -1,4 +1,4 @@
-// Checks the configuration and the command line in docs/witness.md and in its example.
+// Checks the configuration and the command line in docs/guides/two-nodes.md and in its example.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { runCommandLine } from "../../testkit/command-line.js";
@@ -8,7 +8,7 @@ import { recordingTerminal } from "../../testkit/recording-terminal.js";
 
 const textOf = (path: string): string =>
   readFileSync(new URL(`../../../../${path}`, import.meta.url), "utf8");
-const page = textOf("docs/witness.md");
+const page = textOf("docs/guides/two-nodes.md");
 const EXAMPLES = [
   /```yaml\n([\s\S]*?)```/.exec(page)?.[1] ?? "",
   textOf("examples/serverless-witness/systole.yaml"),

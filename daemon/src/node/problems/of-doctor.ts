@@ -28,7 +28,7 @@ export const DOCTOR_PROBLEMS = {
   "resource-unfenced": {
     text: "{resource} holds data, and the cluster has no fence device.",
     matters: "An unreachable node can keep writing while another one takes over, which loses data.",
-    advice: "Add a fence device or a watchdog, as docs/fencing.md describes.",
+    advice: "Add a fence device or a watchdog, as docs/guides/fencing.md describes.",
     permitsUpdate: true,
   },
   "failover-manual": {
@@ -43,19 +43,19 @@ export const DOCTOR_PROBLEMS = {
     text: "{reason}",
     matters: "A single failure causes an outage.",
     advice: "Fix the cause, unless this is intended.",
-    meaning: `A risk in the [forecast](operating.md#the-forecast). ${WARNING}`,
+    meaning: `A risk in the [forecast](../guides/maintenance.md#the-forecast). ${WARNING}`,
   },
   "witness-missing": {
     text: "The cluster has two nodes and no witness.",
     matters: "A node cannot tell a failed peer from a network partition, which risks a split brain.",
     advice: "Run `systole witness init {cluster}` on a third machine, then the command that it prints.",
-    meaning: `A third node or an [arbiter](function-node.md) does the same. ${WARNING}`,
+    meaning: `A third node or an [arbiter](../../plugins/transport-http/README.md) does the same. ${WARNING}`,
   },
   "alerts-missing": {
     text: "No alerts are configured.",
     matters: "Nobody is notified of a failover or an outage.",
     advice: "Add {setting} with your own address to systole.yaml, then run `systole apply`.",
-    meaning: `[Alerts](alerts.md) can also go to a webhook or a program. ${WARNING}`,
+    meaning: `[Alerts](../guides/monitoring.md) can also go to a webhook or a program. ${WARNING}`,
   },
   "health-check-missing": {
     text: "{resource} has no health check.",
@@ -89,9 +89,9 @@ export const DOCTOR_PROBLEMS = {
     text: "{resource} keeps data in {paths}, which stays behind when its group moves.",
     matters: "The next node would run without that data, or with an old version of it.",
     advice:
-      "Put the data on a shared disk (docs/guides/shared-disk.md), or list it under `paths` or `exclude` of `sync` (docs/sync.md).",
+      "Put the data on a shared disk (docs/recipes/shared-disk.md), or list it under `paths` or `exclude` of `sync` (docs/guides/sync-files.md).",
     meaning:
-      "[DRBD](guides/drbd.md) or [the service's own replication](databases.md) also moves the data. `paths` is for files that only you change, and `exclude` for data that may be lost.",
+      "[DRBD](../recipes/drbd.md) or [the service's own replication](ocf-agents.md) also moves the data. `paths` is for files that only you change, and `exclude` for data that may be lost.",
     permitsUpdate: true,
   },
   "files-left-out": {
@@ -103,7 +103,7 @@ export const DOCTOR_PROBLEMS = {
   "files-not-found": {
     text: "No configuration files were found for {resource}.",
     matters: "If the service has configuration files, they may differ on the next node.",
-    advice: "List its files under `sync` (docs/sync.md).",
+    advice: "List its files under `sync` (docs/guides/sync-files.md).",
     permitsUpdate: true,
   },
   "files-not-loaded": {
@@ -115,7 +115,7 @@ export const DOCTOR_PROBLEMS = {
     text: "The files of {resource} have changed since it loaded them, and no test is configured for them.",
     matters: "All nodes get these files, so an error in them would keep every node from taking over.",
     advice: "Run `systole restart {resource}` at a convenient time.",
-    meaning: `A [\`test\` under \`sync\`](sync.md#the-test) checks the files without a restart. ${WARNING}`,
+    meaning: `A [\`test\` under \`sync\`](../guides/sync-files.md#the-test) checks the files without a restart. ${WARNING}`,
   },
   "files-not-compared": {
     text: "Could not compare {files} on {node}. Reason: {reason}.",

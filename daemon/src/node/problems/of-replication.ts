@@ -81,7 +81,7 @@ export const REPLICATION_PROBLEMS = {
     matters: "It would not serve as the present primary does, so it is promoted only as a last resort.",
     advice: "Add that on {node}. A missing slot comes by itself while its subscriber runs.",
     meaning:
-      "A standby [compares itself](guides/postgresql.md#settings-and-extensions) with its primary all the time.",
+      "A standby [compares itself](../guides/postgresql.md#settings-and-extensions) with its primary all the time.",
     ofCluster: true,
     permitsUpdate: true,
   },

@@ -1,4 +1,4 @@
-// All problems of the status and of `systole doctor`, and the typed way to report one. docs/problems.md is made from these declarations.
+// All problems of the status and of `systole doctor`, and the typed way to report one. docs/reference/problems.md is made from these declarations.
 import type { ProblemTraits } from "@systole/sdk/daemon";
 import {
   type Finding,

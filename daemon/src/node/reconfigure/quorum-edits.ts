@@ -83,7 +83,7 @@ function refuseOtherArbiter(document: SettingsDraft, { url, cluster }: WitnessEd
   const urls = (witnesses as readonly { readonly url: string }[]).map((one) => new URL(one.url).href);
   if (name !== cluster || urls.some((one) => one !== new URL(url).href))
     throw new Error(
-      `the cluster has a witness already, as ${String(name)} at ${urls.join(", ")}; to change it, edit systole.yaml (docs/witness.md)`,
+      `the cluster has a witness already, as ${String(name)} at ${urls.join(", ")}; to change it, edit systole.yaml (docs/guides/two-nodes.md)`,
     );
 }
 

@@ -15,7 +15,7 @@ export async function expectNoDataLeft(
 ): Promise<void> {
   const refusal = (what: string): Error =>
     new Error(
-      `nothing was changed: ${what}, and after a failover the next node would serve without that data. Put it on shared storage, and list its mount as a --service before this one (docs/guides/shared-disk.md). Or add --everywhere if the service replicates it, or --leave-data if it may stay behind`,
+      `nothing was changed: ${what}, and after a failover the next node would serve without that data. Put it on shared storage, and list its mount as a --service before this one (docs/recipes/shared-disk.md). Or add --everywhere if the service replicates it, or --leave-data if it may stay behind`,
     );
   const needs = await needsOnMachine(machine, model).catch((error: unknown) => {
     throw refusal(`the service may keep data (${errorText(error)})`);

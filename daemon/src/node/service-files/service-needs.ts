@@ -229,12 +229,12 @@ export function needsSentences(all: readonly Needs[], copied: readonly string[])
   const isCopied = (path: string): boolean => copied.some((one) => isWithin(path, one));
   const ofFiles = all.flatMap(({ resource, paths, left, withheld, isIndividual }) => {
     if (isIndividual === true)
-      return `${resource} may replicate its data, so each node keeps its own configuration; to copy some, list it under \`sync\`. The virtual IP goes to any instance that answers, also a read-only one (docs/resources.md#services-on-every-node).`;
+      return `${resource} may replicate its data, so each node keeps its own configuration; to copy some, list it under \`sync\`. The virtual IP goes to any instance that answers, also a read-only one (docs/reference/resources.md#services-on-every-node).`;
     const own = paths.filter(isCopied).join(", ");
     const undecided = withheld.filter((path) => !isCopied(path)).join(", ");
     return [
       paths.every((path) => path.startsWith("/etc/systemd/")) &&
-        `No configuration of ${resource} was found${paths.length > 0 ? " besides its unit" : ""}. If it has one, list it under \`sync\` (docs/sync.md).`,
+        `No configuration of ${resource} was found${paths.length > 0 ? " besides its unit" : ""}. If it has one, list it under \`sync\` (docs/guides/sync-files.md).`,
       own !== "" && `All nodes get these files of ${resource}, and each later change: ${own}.`,
       left.length > 0 &&
         `Not copied, because they belong to one machine, are too large, hold data or lie behind the link of another account: ${left.join(", ")}.`,
@@ -251,7 +251,7 @@ export function needsSentences(all: readonly Needs[], copied: readonly string[])
     untested.length === 0
       ? []
       : [
-          `Nothing tests the files of ${untested.join(", ")}, so an error in them would reach all nodes. Add a \`test\` under \`sync\` (docs/sync.md#the-test).`,
+          `Nothing tests the files of ${untested.join(", ")}, so an error in them would reach all nodes. Add a \`test\` under \`sync\` (docs/guides/sync-files.md#the-test).`,
         ];
   const behind = dataFindings(all);
   const remedy = behind.slice(0, 1).map(({ matters, advice }) => `${matters} ${advice}`);

@@ -150,7 +150,7 @@ const UnderWay = v.object({
 
 const Isolation = v.object({
   policy: v.picklist(["hold", "release", "fence", "freeze"]),
-  rule: described(v.string(), "name of the rule in the table of docs/engine-rules.md that applies"),
+  rule: described(v.string(), "name of the rule in the table of docs/internals/engine-rules.md that applies"),
   serves: described(v.boolean(), "false: this node stops its groups and takes over none"),
   why: v.string(),
   quorum: described(

@@ -41,7 +41,7 @@ const ADVICE: AdviceTable = [
   [
     /fifo|^notify_|snmp|traps|dbus/,
     {
-      text: "These notifications are not sent. Use `alerts` (docs/alerts.md), or `systole events --follow`.",
+      text: "These notifications are not sent. Use `alerts` (docs/guides/monitoring.md), or `systole events --follow`.",
     },
   ],
   [
@@ -77,7 +77,7 @@ const ADVICE: AdviceTable = [
   ],
 ];
 const UNKNOWN =
-  "Systole has no such setting, or a later line replaces it. If you need it, see docs/migrate-keepalived.md.";
+  "Systole has no such setting, or a later line replaces it. If you need it, see docs/guides/migrate-from-keepalived.md.";
 const DIFFERS =
   "The nodes' files differ here, and the first file was converted for all nodes. Make them equal; a script can tell nodes apart by `uname -n`.";
 /** Settings that are expected to differ between nodes. */

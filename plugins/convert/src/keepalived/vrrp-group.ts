@@ -135,7 +135,7 @@ function addressesOf(instance: Statement, tracked: Set<string>, { draft, devices
       );
     if (device !== own && !devices.includes(device))
       draft.todo(
-        "A node whose links are all down keeps this virtual IP while a peer takes it too. Add its interface to `media`, or add a ping node (docs/partitions.md).",
+        "A node whose links are all down keeps this virtual IP while a peer takes it too. Add its interface to `media`, or add a ping node (docs/explanation/quorum.md).",
         line,
       );
     if (device !== own && !line.words.includes("no_track")) tracked.add(device);

@@ -168,7 +168,7 @@ function recoveryKeys(
   const onFail = ON_FAIL.get(reaction?.first ?? "");
   if (reaction !== undefined && reaction.first !== onFail)
     draft.todo(
-      `Systole has no such reaction, and uses \`on-fail: ${onFail ?? "restart"}\`. See docs/resources.md for the others.`,
+      `Systole has no such reaction, and uses \`on-fail: ${onFail ?? "restart"}\`. See docs/reference/resources.md for the others.`,
       reaction,
     );
   const threshold = primitive.meta.get("migration-threshold")?.as(parseScore) ?? 0;

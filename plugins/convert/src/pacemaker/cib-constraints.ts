@@ -120,7 +120,7 @@ export class Constraints {
         this.resources.forbid(target, roleOf(detail) === "promoted", "it needs a ticket");
     }
     element.report(
-      "Systole has no tickets. Use one cluster for all sites, with a witness (docs/witness.md).",
+      "Systole has no tickets. Use one cluster for all sites, with a witness (docs/guides/two-nodes.md).",
     );
   }
 

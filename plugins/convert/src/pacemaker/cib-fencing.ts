@@ -72,7 +72,7 @@ function doWithoutFencing(files: PacemakerFiles): void {
   const { draft } = files;
   if (isFencingEnabled(files))
     draft.todo(
-      "Pacemaker required fencing, but no device was converted, so Systole takes over without it. Add a device before you run shared disks or databases (docs/fencing.md).",
+      "Pacemaker required fencing, but no device was converted, so Systole takes over without it. Add a device before you run shared disks or databases (docs/guides/fencing.md).",
     );
   for (const [name, keys] of draft.resources) {
     if (keys["on-fail"] !== "fence") continue;

@@ -222,7 +222,7 @@ export class Groups {
 
   private leaveOut(order: Relation): void {
     this.relations.delete(order);
-    // An address that goes with a promoted copy outlasts its demotion anyway (docs/planned-changes.md).
+    // An address that goes with a promoted copy outlasts its demotion anyway (docs/explanation/virtual-ips.md).
     const isKept =
       order.forPromotion && order.first.members.every(({ type }) => /^(IPaddr2?|IPv6addr)$/.test(type));
     if (!isKept) this.init.files.draft.todo(ORDER_LEFT_OUT, order.element);

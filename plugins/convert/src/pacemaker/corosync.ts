@@ -10,7 +10,7 @@ import { parseBoolean, writtenDuration } from "../values.js";
 const LINKS = [0, 1, 2, 3, 4, 5, 6, 7];
 
 export const AGENT_STATE =
-  'An agent keeps its state here, such as which replica has the newest data. It was left out, because it may be out of date by the time Systole starts. Before you stop Pacemaker, read "Replicated databases" in docs/migrate-pacemaker.md.';
+  'An agent keeps its state here, such as which replica has the newest data. It was left out, because it may be out of date by the time Systole starts. Before you stop Pacemaker, read "Replicated databases" in docs/guides/migrate-from-pacemaker.md.';
 
 export function parseCorosync(source: SourceFile): Statement {
   const lines = linesOf(source).map((line) => ({
@@ -208,7 +208,7 @@ export function addQuorum(files: PacemakerFiles, nodes: number, mayFreeze: boole
   if (!hasMajority(files, nodes)) {
     if (nodes > 1)
       draft.todo(
-        "There is no quorum, so a node that reaches no peer fences it if it can, and serves, also after its own start. Add a witness or a ping node (docs/partitions.md), and remove `no-quorum`.",
+        "There is no quorum, so a node that reaches no peer fences it if it can, and serves, also after its own start. Add a witness or a ping node (docs/explanation/quorum.md), and remove `no-quorum`.",
         policy,
       );
     return "ignore";

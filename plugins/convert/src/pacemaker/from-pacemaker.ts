@@ -96,17 +96,17 @@ const ADVICE: AdviceTable = [
   [
     /^pcmk_|^action$|^stonith-|^fencing-level$/,
     {
-      text: "Set actions, time limits, retries and levels for all devices under `fencing` (docs/fencing.md).",
+      text: "Set actions, time limits, retries and levels for all devices under `fencing` (docs/guides/fencing.md).",
     },
   ],
   [
     /^device/i,
-    { text: "Systole cannot use a quorum device. Run a witness on that machine (docs/witness.md)." },
+    { text: "Systole cannot use a quorum device. Run a witness on that machine (docs/guides/two-nodes.md)." },
   ],
   [
     /^(crypto_cipher|secauth)$/,
     {
-      text: "Messages are signed, but not encrypted. To encrypt them, run `systole keys seal` (docs/security.md).",
+      text: "Messages are signed, but not encrypted. To encrypt them, run `systole keys seal` (docs/explanation/security.md).",
     },
   ],
   [
@@ -116,7 +116,7 @@ const ADVICE: AdviceTable = [
   [
     /^select/,
     {
-      text: "The alert gets events of nodes, fencing and resources. Choose others with `on` (docs/alerts.md).",
+      text: "The alert gets events of nodes, fencing and resources. Choose others with `on` (docs/guides/monitoring.md).",
     },
   ],
   [/^logging$/, { text: "Systole logs to journald; `logging` adds a file or syslog.", isNeedless: true }],
@@ -133,7 +133,7 @@ const ADVICE: AdviceTable = [
   ],
 ];
 const UNKNOWN =
-  "Systole has no such setting, or it belongs to something that was left out. If you need it, see docs/migrate-pacemaker.md.";
+  "Systole has no such setting, or it belongs to something that was left out. If you need it, see docs/guides/migrate-from-pacemaker.md.";
 
 /** Values that say what Systole does anyway. */
 const AS_IN_SYSTOLE: ReadonlyMap<string, string | boolean> = new Map(Object.entries({

@@ -86,11 +86,11 @@ export function addSbd(
   const byQuorum = isWanted && disks.length === 0 && hasMajority(files, nodes.size);
   if (!byQuorum && disks.length === 0) return leaveOut(files, devices, isWanted);
   draft.todo(
-    "Systole feeds the watchdog itself, and only one program can. On every node, run `systemctl disable sbd.service` before you stop Pacemaker, and see that sbd has ended before you start Systole (docs/watchdog.md).",
+    "Systole feeds the watchdog itself, and only one program can. On every node, run `systemctl disable sbd.service` before you stop Pacemaker, and see that sbd has ended before you start Systole (docs/guides/fencing.md).",
   );
   if (byQuorum) {
     setting(sbd, "SBD_DEVICE")?.report(
-      "No resource fences through these disks, so they were left out. To use them, add the plugin fence-sbd (docs/watchdog.md#with-a-shared-disk).",
+      "No resource fences through these disks, so they were left out. To use them, add the plugin fence-sbd (docs/guides/fencing.md#with-a-shared-disk).",
     );
     for (const { attributes } of devices.filter(isWatchdog))
       attributes
@@ -117,8 +117,8 @@ function setting(sbd: Statement, key: string): Statement | undefined {
 function leaveOut(files: PacemakerFiles, devices: readonly Primitive[], isWanted: boolean): Mapping {
   const { sbd, properties } = files;
   const advice = isWanted
-    ? "Fencing by watchdog was left out, because it needs a quorum. Add a witness, or with three nodes the quorum majority, and remove `no-quorum`. Then write `watchdog: true` and `watchdog-timeout` under `fencing`, and disable sbd.service (docs/watchdog.md#with-a-quorum)."
-    : "SBD fences no node in this cluster, so it was left out. Disable sbd.service. `watchdog: /dev/watchdog` resets a node that hangs; docs/watchdog.md shows how to fence with it.";
+    ? "Fencing by watchdog was left out, because it needs a quorum. Add a witness, or with three nodes the quorum majority, and remove `no-quorum`. Then write `watchdog: true` and `watchdog-timeout` under `fencing`, and disable sbd.service (docs/guides/fencing.md#with-a-quorum)."
+    : "SBD fences no node in this cluster, so it was left out. Disable sbd.service. `watchdog: /dev/watchdog` resets a node that hangs; docs/guides/fencing.md shows how to fence with it.";
   const flag = properties.flag("have-watchdog") === true ? properties.get("have-watchdog") : undefined;
   const wait = parseTime(waitOf(files)?.first ?? "0") === "0s" ? undefined : waitOf(files);
   const elements = devices.filter(isWatchdog).map(({ element }) => element);
@@ -144,7 +144,7 @@ function disksOf(resources: readonly Primitive[], { sbd, draft }: PacemakerFiles
   draft.todo(
     disks === undefined
       ? `The disk of SBD is unknown, so no node can be fenced. Convert again with /etc/sysconfig/sbd or /etc/default/sbd as a further file, or replace ${UNKNOWN_DISK}.`
-      : `SBD took the watchdog's timeout from the disk, and Systole takes it from \`fencing.watchdog-timeout\`. Compare it with ${advised`sbd -d ${disks[0]} dump`}: multipath and iSCSI need a long one (docs/watchdog.md#with-a-shared-disk).`,
+      : `SBD took the watchdog's timeout from the disk, and Systole takes it from \`fencing.watchdog-timeout\`. Compare it with ${advised`sbd -d ${disks[0]} dump`}: multipath and iSCSI need a long one (docs/guides/fencing.md#with-a-shared-disk).`,
   );
   return disks ?? [UNKNOWN_DISK];
 }

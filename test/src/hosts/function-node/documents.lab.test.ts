@@ -1,11 +1,11 @@
-// The functions in docs/function-node.md can be bundled for their hosts, and the Worker runs.
+// The functions in plugins/transport-http/README.md can be bundled for their hosts, and the Worker runs.
 import { readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { expect, it } from "vitest";
 import { bundle } from "../bundle.js";
 import { startWorkerd, workerdMissing } from "../workerd.js";
 
-const PAGE = readFileSync(new URL("../../../../docs/function-node.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../../plugins/transport-http/README.md", import.meta.url), "utf8");
 const missing = workerdMissing();
 
 function block(name: string): string {

@@ -1,4 +1,4 @@
-// The parts of a row of docs/safety.md: what is done to the cluster, what Systole promises, and what was measured.
+// The parts of a row of docs/explanation/safety.md: what is done to the cluster, what Systole promises, and what was measured.
 import { NODE_NAMES, type NodeName, type Variant } from "../../lab-kit/cluster-files.js";
 import type { Lab } from "../../lab-kit/lab.js";
 import type { SetUp, SetUpId } from "./set-up.js";

@@ -1,4 +1,4 @@
-// The rows of docs/safety.md, each on every set-up that it names.
+// The rows of docs/explanation/safety.md, each on every set-up that it names.
 import { declareScenarios } from "./declare-scenarios.js";
 import { SCENARIOS } from "./scenarios.js";
 

@@ -1,4 +1,4 @@
-// Lists all safety scenarios in the order of docs/safety.md.
+// Lists all safety scenarios in the order of docs/explanation/safety.md.
 import type { Scenario } from "./row.js";
 import { ADDRESS_SCENARIOS } from "./rows/address.js";
 import { DAEMON_SCENARIOS } from "./rows/daemon.js";

@@ -32,7 +32,7 @@ export interface Disturbance {
   readonly afterwards?: (scene: Scene, since: string) => Promise<unknown>;
 }
 
-/** Lengths of pauses and network cuts that the preset `vm` tolerates. Longer ones cost requests; docs/systole-yaml.md has the limits. */
+/** Lengths of pauses and network cuts that the preset `vm` tolerates. Longer ones cost requests; docs/reference/systole-yaml.md has the limits. */
 const PAUSES_S = [1, 2.6, 3.3];
 const CUTS_S = [1, 1.6];
 

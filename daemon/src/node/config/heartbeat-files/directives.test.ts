@@ -1,4 +1,4 @@
-// Checks that no directive of ha.cf is silently ignored: each directive of heartbeat 3.0.6 works, or gives a warning with the reason. docs/ha-cf.md
+// Checks that no directive of ha.cf is silently ignored: each directive of heartbeat 3.0.6 works, or gives a warning with the reason. docs/reference/ha-cf.md
 // must list each of them with the same text.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
@@ -16,7 +16,7 @@ const HEARTBEAT_DIRECTIVES =
 const OWN_DIRECTIVES = ["mqtt"];
 const DIRECTIVES = [...HEARTBEAT_DIRECTIVES, ...OWN_DIRECTIVES].toSorted();
 
-const PAGE = readFileSync(new URL("../../../../../docs/ha-cf.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../../../docs/reference/ha-cf.md", import.meta.url), "utf8");
 const documented = new Map(
   [...PAGE.matchAll(/^\| `([a-z0-9_]+)` \| (.+) \|$/gm)].map(({ 1: directive = "", 2: text = "", index }) => {
     const fate = index < PAGE.indexOf("## Directives without effect") ? "works" : "explained";
@@ -29,11 +29,11 @@ describe("the directives of ha.cf", () => {
     expect(HA_CF_DIRECTIVES).toEqual(DIRECTIVES);
   });
 
-  it("are each listed once in docs/ha-cf.md", () => {
+  it("are each listed once in docs/reference/ha-cf.md", () => {
     expect([...documented.keys()].toSorted()).toEqual(DIRECTIVES);
   });
 
-  it.each(DIRECTIVES)("docs/ha-cf.md describes %s correctly", (directive) => {
+  it.each(DIRECTIVES)("docs/reference/ha-cf.md describes %s correctly", (directive) => {
     const reason = IGNORED_DIRECTIVES[directive];
     expect(documented.get(directive)?.fate).toBe(reason === undefined ? "works" : "explained");
     expect(documented.get(directive)?.text).toContain(reason ?? "");

@@ -337,7 +337,7 @@ export const IGNORED_DIRECTIVES: Readonly<Record<string, string>> = {
   nice_failback: "it is obsolete; write `auto_failback off` for `nice_failback on`",
   normalpoll: "Systole does not poll",
   quorum_server:
-    "it starts no quorum, so both parts of a divided cluster take over all groups; use a quorum plugin, see docs/partitions.md",
+    "it starts no quorum, so both parts of a divided cluster take over all groups; use a quorum plugin, see docs/explanation/quorum.md",
   realtime: "the service manager configures the scheduling class (CPUSchedulingPolicy=)",
   record_config_changes: "Systole does not start Pacemaker",
   record_pengine_inputs: "Systole does not start Pacemaker",

@@ -236,7 +236,10 @@ const Medium = v.pipe(
       broadcast: optional(Broadcast, "UDP broadcast on one network: `{ interface: eth0 }`."),
       multicast: optional(Multicast, "UDP to a multicast group: `{ interface: eth0, group: 239.255.7.1 }`."),
       serial: optional(Serial, "Serial port with a null-modem cable: `{ device: /dev/ttyS0 }`."),
-      mqtt: optional(Mqtt, "MQTT broker: `{ url: mqtts://broker.example }`. See docs/mqtt.md."),
+      mqtt: optional(
+        Mqtt,
+        "MQTT broker: `{ url: mqtts://broker.example }`. See plugins/transport-mqtt/README.md.",
+      ),
       ping: optional(
         Ping,
         "Host that shows whether this node reaches the network, e.g. `192.0.2.1`. It carries no messages.",
@@ -370,7 +373,7 @@ export const clusterKeys = {
   timings: optional(Timings, "Single times that differ from those of the preset."),
   watchdog: optional(
     FullPath,
-    "Watchdog device, which resets the machine when the daemon hangs, e.g. `/dev/watchdog`. It can also fence: see docs/watchdog.md.",
+    "Watchdog device, which resets the machine when the daemon hangs, e.g. `/dev/watchdog`. It can also fence: see docs/guides/fencing.md.",
   ),
   overrides: optional(
     v.pipe(table(Override), atMost(MAX_NODES, "nodes")),
@@ -491,7 +494,7 @@ export const Heartbeat = mapping({
       MAX_STONITH_LINES,
       "devices",
     ),
-    "Fence devices of ha.cf. A node uses the last one that applies to it. docs/fencing.md describes other devices. In ha.cf: stonith and stonith_host.",
+    "Fence devices of ha.cf. A node uses the last one that applies to it. docs/guides/fencing.md describes other devices. In ha.cf: stonith and stonith_host.",
   ),
 });
 

@@ -171,7 +171,7 @@ const Group = mapping({
   ),
   everywhere: optional(
     Flag,
-    "`true`: the services run on every node, and only the virtual IPs move, to a node on which the services answer. See docs/resources.md#services-on-every-node.",
+    "`true`: the services run on every node, and only the virtual IPs move, to a node on which the services answer. See docs/reference/resources.md#services-on-every-node.",
   ),
   clone: optional(
     Clone,
@@ -240,7 +240,7 @@ export const placementKeys = {
   ),
   constraints: optional(
     list(Constraint, MAX_CONSTRAINTS, "constraints"),
-    "Rules between groups: `[{ apart: [web, batch] }]`. See docs/many-nodes.md#rules.",
+    "Rules between groups: `[{ apart: [web, batch] }]`. See docs/reference/placement.md#rules.",
   ),
 };
 

@@ -1,4 +1,4 @@
-// Tests the example and the commands in docs/systole-yaml.md.
+// Tests the example and the commands in docs/reference/systole-yaml.md.
 import { KeyDirectory } from "@systole/sdk/internal/key-directory";
 import { SecretKey } from "@systole/sdk/internal/node-keys";
 import { readFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { makeWholeDirectory, seedMachine } from "../../../testkit/seed-files.js"
 import { temporaryDirectory } from "../../../testkit/temporary-directory.js";
 import { loadConfig } from "../../../testkit/load-config.js";
 
-const PAGE = readFileSync(new URL("../../../../../docs/systole-yaml.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../../../docs/reference/systole-yaml.md", import.meta.url), "utf8");
 
 /** The YAML block after the marker `<!-- NAME -->` in the page. */
 function block(name: string): string {

@@ -123,16 +123,16 @@ export const Resource = mapping({
   ),
   parameters: optional(
     table(ParameterOrFile),
-    "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here. For an OCF agent, and for that of a plugin which says so, `{ file: db.password }` keeps a secret value out of this file. See docs/ocf-agents.md#parameters-from-files.",
+    "Named parameters for the agent, e.g. `{ drain: 5s }`. The agent receives each value as it is written here. For an OCF agent, and for that of a plugin which says so, `{ file: db.password }` keeps a secret value out of this file. See docs/reference/ocf-agents.md#parameters-from-files.",
   ),
   handover: optional(
     Flag,
-    "`true`: the resource may run on two nodes for a moment, so that a switchover drops no connections. Never set it for a disk or a database. Default: `true` for virtual IPs and for the agents `nginx` and `haproxy`. See docs/planned-changes.md.",
+    "`true`: the resource may run on two nodes for a moment, so that a switchover drops no connections. Never set it for a disk or a database. Default: `true` for virtual IPs and for the agents `nginx` and `haproxy`. See docs/explanation/virtual-ips.md.",
   ),
   ...rules,
   monitor: optional(
     ResourceMonitor,
-    "How the running resource is monitored, e.g. `{ every: 10s, http: http://127.0.0.1/health }`. See docs/resources.md#monitoring-and-recovery.",
+    "How the running resource is monitored, e.g. `{ every: 10s, http: http://127.0.0.1/health }`. See docs/reference/resources.md#monitoring-and-recovery.",
   ),
 });
 

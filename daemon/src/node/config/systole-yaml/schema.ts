@@ -48,7 +48,7 @@ const Addresses = mapping({
   ),
   "early-takeover": optional(
     oneOf(["on", "off"], "write `on` or `off`"),
-    "Whether the next node takes a stateless group over before `deadtime`, when the virtual IPs of the group have stopped answering. Default `on`. See docs/addresses.md#early-takeover.",
+    "Whether the next node takes a stateless group over before `deadtime`, when the virtual IPs of the group have stopped answering. Default `on`. See docs/explanation/virtual-ips.md#early-takeover.",
   ),
   tickle: optional(
     oneOf(["on", "off"], "write `on` or `off`"),
@@ -130,7 +130,7 @@ const OwnKeys = mapping({
   ),
   plugins: optional(
     list(PluginEntry, SYSTOLE_YAML_LIMITS.plugins, "plugins can be named"),
-    "Plugins to load besides those that the configuration needs anyway, e.g. `[{ use: quorum-majority }]`. They register in this order. A plugin of your own is loaded only if it is named here. See docs/write-a-plugin.md.",
+    "Plugins to load besides those that the configuration needs anyway, e.g. `[{ use: quorum-majority }]`. They register in this order. A plugin of your own is loaded only if it is named here. See docs/tutorials/first-plugin.md.",
   ),
   transports: optional(
     names(SYSTOLE_YAML_LIMITS.transports),
@@ -156,16 +156,22 @@ const OwnKeys = mapping({
     names(SYSTOLE_YAML_LIMITS.fenceDevices),
     "Fence devices, e.g. `[ipmi, rack]`. To fence a node, the devices that know it are tried in this order until one succeeds.",
   ),
-  fencing: optional(Fencing, "When and how nodes are fenced. See docs/fencing.md."),
-  addresses: optional(Addresses, "How virtual IPs are kept from being on two nodes. See docs/addresses.md."),
-  security: optional(Security, "Encryption, and permission to read the status. See docs/security.md."),
+  fencing: optional(Fencing, "When and how nodes are fenced. See docs/guides/fencing.md."),
+  addresses: optional(
+    Addresses,
+    "How virtual IPs are kept from being on two nodes. See docs/explanation/virtual-ips.md.",
+  ),
+  security: optional(
+    Security,
+    "Encryption, and permission to read the status. See docs/explanation/security.md.",
+  ),
   quorum: optional(
     names(SYSTOLE_YAML_LIMITS.quorums),
-    "Quorums that decide which part of a divided cluster may serve, e.g. `[majority]`. All of them must agree. Without any, the ping nodes decide. See docs/partitions.md.",
+    "Quorums that decide which part of a divided cluster may serve, e.g. `[majority]`. All of them must agree. Without any, the ping nodes decide. See docs/explanation/quorum.md.",
   ),
   arbiter: optional(
     Arbiter,
-    "A member in a cloud function that only votes. It is not written by hand: docs/function-node.md has the commands that add and remove it.",
+    "A member in a cloud function that only votes. It is not written by hand: plugins/transport-http/README.md has the commands that add and remove it.",
   ),
   isolation: optional(
     oneOf(["hold", "release", "fence", "freeze"]),
@@ -188,7 +194,7 @@ const OwnKeys = mapping({
       ),
       health: optional(
         Health,
-        "Lets the attributes whose names begin with `#health` count for every group. With `{}`, groups leave a node on which one is `red`. See docs/many-nodes.md#health-of-nodes.",
+        "Lets the attributes whose names begin with `#health` count for every group. With `{}`, groups leave a node on which one is `red`. See docs/reference/placement.md#health-of-nodes.",
       ),
     }),
     "Rules of all groups and resources that do not set their own.",
@@ -196,11 +202,11 @@ const OwnKeys = mapping({
   ...placementKeys,
   resources: optional(
     table(Resource),
-    "Agent, parameters and rules of single resources, by their names in `groups` or haresources, e.g. `nginx: { monitor: { every: 5s } }`. See docs/resources.md.",
+    "Agent, parameters and rules of single resources, by their names in `groups` or haresources, e.g. `nginx: { monitor: { every: 5s } }`. See docs/reference/resources.md.",
   ),
   heartbeat: optional(
     Heartbeat,
-    "Settings that only matter beside nodes and programs of heartbeat. See docs/ha-cf.md.",
+    "Settings that only matter beside nodes and programs of heartbeat. See docs/reference/ha-cf.md.",
   ),
 });
 

@@ -62,7 +62,7 @@ export function injectionProblems(all: readonly Provided[]): readonly string[] {
       )
       .map(
         ({ port }) =>
-          `${provided.token.port} "${provided.name}" cannot inject ${port}; see docs/extend-the-daemon.md`,
+          `${provided.token.port} "${provided.name}" cannot inject ${port}; see docs/reference/plugins.md`,
       );
   });
 }
