@@ -1,10 +1,10 @@
-// Tests that the example in docs/guides/two-nodes.md is the same as the tested code, and works.
+// Tests that the example in witness/README.md is the same as the tested code, and works.
 import { readFile } from "node:fs/promises";
 import { expect, it } from "vitest";
 import { handler } from "./testing/documented.js";
 
-it("docs/guides/two-nodes.md contains the code of a working witness", async () => {
-  const page = await readFile(new URL("../../docs/guides/two-nodes.md", import.meta.url), "utf8");
+it("witness/README.md contains the code of a working witness", async () => {
+  const page = await readFile(new URL("../README.md", import.meta.url), "utf8");
   const [, ...code] = (await readFile(new URL("testing/documented.ts", import.meta.url), "utf8")).split("\n");
   const asPublished = code
     .join("\n")

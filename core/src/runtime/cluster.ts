@@ -280,7 +280,7 @@ class RunningCluster implements Cluster {
   changeKeys(request: KeyRequest): Promise<Answer> {
     const none = {
       ok: false,
-      reason: "packets are not encrypted here; docs/explanation/security.md says how to begin",
+      reason: "packets are not encrypted here; docs/guides/keys.md says how to begin",
     };
     const isPointless = this.keys() === undefined && request.kind === "rotate";
     return (isPointless ? undefined : this.sealer?.change(request)) ?? Promise.resolve(none);

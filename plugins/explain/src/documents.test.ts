@@ -1,5 +1,5 @@
-// Tests that the examples, commands and exit codes in docs/guides/troubleshooting.md and docs/guides/maintenance.md match the program.
-import { readFileSync } from "node:fs";
+// Tests that the examples, commands and exit codes in the manual match the program.
+import { globSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { runCommandLine, systole } from "../../../daemon/src/testkit/command-line.js";
 import { EXIT_CODES } from "../../../daemon/src/kit/exit-codes.js";
@@ -9,9 +9,11 @@ import { recordingTerminal } from "../../../daemon/src/testkit/recording-termina
 import { SHELLS } from "../../../daemon/src/features/completion/commands.js";
 import { SCRIPTS } from "../../../daemon/src/features/completion/completion.js";
 
-const textOf = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
+const ROOT = new URL("../../../", import.meta.url);
+const textOf = (path: string): string => readFileSync(new URL(path, ROOT), "utf8");
 const troubleshooting = textOf("docs/guides/troubleshooting.md");
 const operating = textOf("docs/guides/maintenance.md") + textOf("docs/guides/change-the-configuration.md");
+const reference = textOf("docs/reference/daemon.md");
 
 it("quotes golden files exactly", () => {
   const quoted = [
@@ -25,39 +27,29 @@ it("quotes golden files exactly", () => {
 });
 
 it("shows a valid journal entry", () => {
-  const [, line = ""] = /```json\n(.*)\n```/.exec(troubleshooting) ?? [];
+  const [, line = ""] = /```json\n(.*)\n```/.exec(reference) ?? [];
   expect(entryOf(line)?.fields["silentMs"]).toBe(1000);
 });
 
 it("lists every exit code", () => {
-  const rows = [...operating.matchAll(/^\| (\d+) \| (\w+) \|/gm)].map(([, code, name]) => [
+  const rows = [...reference.matchAll(/^\| (\d+) \| (\w+) \|/gm)].map(([, code, name]) => [
     name,
     Number(code),
   ]);
   expect(Object.fromEntries(rows)).toEqual(EXIT_CODES);
 });
 
-/** Options that keep a command away from the journal and the daemon of this machine. */
-const isolatedBy = ([command]: readonly string[]): readonly string[] => {
-  if (command === "completion") return [];
-  return [command === "explain" || command === "events" ? "--state-dir" : "--run-dir", "/nowhere"];
-};
-
-it("shows only valid command lines", async () => {
-  const lines = [troubleshooting, operating]
-    .flatMap((page) =>
-      [...page.matchAll(/```sh\n([^]*?)```/g)].flatMap(([, text = ""]) => text.trim().split("\n")),
-    )
-    .map((line) => line.replace(/\s+#.*$/, ""));
-  expect(lines.length).toBeGreaterThan(10);
-  for (const line of lines) {
-    const command = line.replace(/^source <\((.*)\)$/, "$1").replace(/ \| source$/, "");
-    const words = [...command.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, bare]) => quoted ?? bare ?? "");
-    // `--follow` would never end, and `report` would write a file. With `--help` a command does nothing, but still refuses an invalid option.
-    const isNotRun = words.includes("--follow") || words.includes("report");
-    const args = words.slice(1);
-    const { exitCode } = await systole(...args, ...(isNotRun ? ["--help"] : isolatedBy(args)));
-    expect([line, exitCode === EXIT_CODES.usage]).toEqual([line, false]);
+it("shows only valid command lines in all tutorials, guides and recipes", async () => {
+  const pages = globSync("docs/{tutorials,guides,recipes}/*.md", { cwd: ROOT }).map(textOf);
+  const lines = pages
+    .flatMap((page) => [...page.matchAll(/```sh\n([^]*?)```/g)].flatMap(([, text = ""]) => text.split("\n")))
+    .flatMap((line) => /^ *systole (.*?)(?: (?:#|--|\||&&|>) .*)?$/.exec(line)?.[1] ?? []);
+  expect(lines.length).toBeGreaterThan(100);
+  for (const line of new Set(lines)) {
+    const words = [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, bare]) => quoted ?? bare ?? "");
+    // With `--help` a command does nothing, but still refuses an invalid option.
+    const { exitCode } = await systole(...words, "--help");
+    expect([line, exitCode]).toEqual([line, 0]);
   }
 });
 

@@ -7,13 +7,15 @@ import { openPair } from "../lab-kit/pair.js";
 
 /** Imports every entry point of our packages, and prints those that fail. */
 const IMPORT_ALL = `
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync } from "node:fs";
 const [directory] = process.argv.slice(1);
 for (const name of readdirSync(directory)) {
   const { exports } = JSON.parse(readFileSync(directory + "/" + name + "/package.json", "utf8"));
   for (const [entry, target] of Object.entries(exports)) {
     if (typeof target === "string" || entry === "./main") continue;
-    await import(directory + "/" + name + "/" + target.default).catch(({ message }) => console.log(name + entry.slice(1) + ": " + message));
+    const files = entry.endsWith("*") ? globSync(target.default, { cwd: directory + "/" + name }) : [target.default];
+    for (const file of files)
+      await import(directory + "/" + name + "/" + file).catch(({ message }) => console.log(name + "/" + file + ": " + message));
   }
 }
 process.exit();

@@ -40,6 +40,7 @@ beforeAll(async () => {
   for (const guest of all.slice(0, 2)) await Promise.all([giveWatchdog(guest), writePages(guest)]);
   await guide.type("cluster");
   await guide.type("witness");
+  await guide.type("connect");
   visitors = new Visitors(site, ADDRESS);
 });
 afterAll(async () => {

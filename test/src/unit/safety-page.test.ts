@@ -20,8 +20,8 @@ function table(mark: string): readonly (readonly string[])[] {
 
 describe("docs/explanation/safety.md", () => {
   it("names a test in every row, and every test", () => {
-    const named = table("## What holds")
-      .slice(1)
+    const named = ["## Faults of machines and networks", "## Other faults"]
+      .flatMap((heading) => table(heading).slice(1))
       .flatMap((cells) => cells.at(-1)?.match(/(?<=`)[\w-]+(?=`)/g) ?? []);
     expect(named.toSorted()).toEqual(SCENARIOS.map(({ id }) => id).toSorted());
   });

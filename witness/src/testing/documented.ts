@@ -1,4 +1,4 @@
-// The example in docs/guides/two-nodes.md. A test checks that the text on that page is the same.
+// The example in witness/README.md. A test checks that the text on that page is the same.
 import { keysFrom, witness } from "../index.js";
 import { EtcdLeases } from "../etcd.js";
 

@@ -11,7 +11,7 @@ Examples, on any node. The cluster keeps serving, and the nodes go on without th
   systole keys rotate              replace this node's key; without encryption, the key that all nodes share
   systole keys rotate --all        replace the key of every node
 
-docs/explanation/security.md is the guide. It also shows how to revoke a stolen key.
+docs/guides/keys.md is the guide. It also shows how to revoke a stolen key.
 `;
 
 export const commands: Commands = (program, terminal, machine) => {

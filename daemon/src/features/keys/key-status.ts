@@ -32,13 +32,14 @@ export async function keyStatus(
 }
 
 const SENDS = { sealed: "green", signed: "yellow", nothing: "dim" } as const;
+const SENDS_WORDS = { sealed: "encrypted", signed: "signed", nothing: "nothing" } as const;
 
 /** The whole table, with the end of its last line. */
 function formatKeys({ mode, own, peers, revoked }: KeyDocument, output: Output): string {
   const width = Math.max(8, ...peers.map(({ node }) => node.length)) + 2;
   const rows = peers.map((peer) => {
     const keys = peer.keys.join(", ") || "none: its NODE.pub is missing on this node";
-    const sends = paint(output, SENDS[peer.sends], peer.sends.padEnd(8));
+    const sends = paint(output, SENDS[peer.sends], SENDS_WORDS[peer.sends].padEnd(10));
     return `  ${sanitize(peer.node).padEnd(width)}${sends} ${(peer.mode ?? "-").padEnd(13)} ${keys}\n`;
   });
   const trusting = peers.flatMap(({ node, trusts }) =>
@@ -51,7 +52,7 @@ function formatKeys({ mode, own, peers, revoked }: KeyDocument, output: Output):
     `${paint(output, "bold", sanitize(own.node))} is in mode ${mode}, with the key ${own.keys[0] ?? "-"}\n`,
     ...(own.step === "steady" ? [] : [`  ${describeStep(own)}\n`]),
     "\n",
-    `${paint(output, "bold", `  ${"NODE".padEnd(width)}${"SENDS".padEnd(8)} ${"MODE".padEnd(13)} KEYS`)}\n`,
+    `${paint(output, "bold", `  ${"NODE".padEnd(width)}${"SENDS".padEnd(10)} ${"MODE".padEnd(13)} KEYS`)}\n`,
     ...rows,
     ...trusting.map((line) => paint(output, "red", sanitize(line.trimEnd())) + "\n"),
     ...revoked.map(({ node, key }) => `  revoked: ${key} of ${sanitize(node)}\n`),

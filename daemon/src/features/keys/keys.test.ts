@@ -55,9 +55,9 @@ describe("systole keys status", () => {
     expect(out).toBe(`master is in mode enforce, with the key aaaa
   add: the other nodes receive cccc; waiting for third
 
-  NODE      SENDS    MODE          KEYS
-  cluster1  sealed   permissive    bbbb
-  third     signed   -             none: its NODE.pub is missing on this node
+  NODE      SENDS      MODE          KEYS
+  cluster1  encrypted  permissive    bbbb
+  third     signed     -             none: its NODE.pub is missing on this node
   ! cluster1 still trusts old: run \`systole keys revoke old\` on cluster1
   revoked: dddd of old
 `);

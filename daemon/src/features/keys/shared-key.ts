@@ -116,7 +116,7 @@ async function replaceableIds(files: Files, text: string, haDirectory: string): 
   const keys = keysIn(text);
   if (filesIn(text).length < keys.length)
     throw new Error(
-      "its key is not in a file, so Systole cannot replace it; write the key to a file, and refer to that under `authentication` as `key: { file: cluster.key }`, or change the key by hand (docs/explanation/security.md)",
+      "its key is not in a file, so Systole cannot replace it; write the key to a file, and refer to that under `authentication` as `key: { file: cluster.key }`, or change the key by hand (docs/guides/keys.md)",
     );
   await checkWritable(files, dirname(resolve(haDirectory, fileFor(text, PLAIN_ID))));
   return keys.map(({ id }) => id);

@@ -39,7 +39,7 @@ OK: 10.10.180.220/24/eth0:0 is served. The cluster is stable.
       key: "web",
       owner: undefined,
       state: "failed" as const,
-      why: "it failed on bravo, and no node can take it (nginx: port 80 is taken)",
+      why: "it failed on bravo, and no node can take it, because nginx failed to start (port 80 is taken)",
     }));
     const unserved = new Map(groups.map(({ key }) => [key, 240_000]));
     const quorums = [

@@ -54,7 +54,7 @@ export async function initWitness(
   try {
     if (systemctl === undefined)
       throw new Error(
-        "this machine has no systemd; run `systole witness` in the foreground (docs/guides/two-nodes.md)",
+        "this machine has no systemd; run `systole witness` in the foreground (witness/README.md)",
       );
     const secretFile = join(root, SECRET_FILE);
     const isNew = !machine.files.blocking.exists(secretFile);

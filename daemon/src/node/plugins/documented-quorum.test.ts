@@ -1,12 +1,14 @@
-// Checks that the plugins accept the examples of quorums in docs/explanation/quorum.md.
+// Checks that the plugins accept the examples of quorums in the READMEs of their plugins.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { composedQuorums } from "../../testkit/documented-plugins.js";
 
-const page = readFileSync(new URL("../../../../docs/explanation/quorum.md", import.meta.url), "utf8");
+const page = ["majority", "etcd"]
+  .map((name) => readFileSync(new URL(`../../../../plugins/quorum-${name}/README.md`, import.meta.url), "utf8"))
+  .join("");
 const examples = [...page.matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, text]) => text ?? "");
 
-describe("the quorums in docs/explanation/quorum.md", () => {
+describe("the quorums in the READMEs of their plugins", () => {
   it("have three examples", () => {
     expect(examples).toHaveLength(3);
   });

@@ -1,4 +1,4 @@
-// Checks the configuration and the command line in docs/guides/two-nodes.md and in its example.
+// Checks the configuration and the command line in witness/README.md and in its example.
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { runCommandLine } from "../../testkit/command-line.js";
@@ -8,9 +8,9 @@ import { recordingTerminal } from "../../testkit/recording-terminal.js";
 
 const textOf = (path: string): string =>
   readFileSync(new URL(`../../../../${path}`, import.meta.url), "utf8");
-const page = textOf("docs/guides/two-nodes.md");
+const page = textOf("witness/README.md");
 const EXAMPLES = [
-  /```yaml\n([\s\S]*?)```/.exec(page)?.[1] ?? "",
+  /```yaml\n([\s\S]*?)```/.exec(textOf("plugins/quorum-witness/README.md"))?.[1] ?? "",
   textOf("examples/serverless-witness/systole.yaml"),
 ];
 
@@ -23,7 +23,7 @@ describe("the documentation of the witness", () => {
     const terminal = recordingTerminal();
     await runCommandLine(machine, ["witness", "--help"], terminal);
     const commands =
-      [...page.matchAll(/^systole witness .*$/gm)].join(" ") + page.slice(page.indexOf("### The program"));
+      [...page.matchAll(/^systole witness .*$/gm)].join(" ") + page.slice(page.indexOf("## The program"));
     const options = new Set(commands.match(/--[a-z][a-z-]+/g));
     expect(options.size).toBeGreaterThan(4);
     expect([...options].filter((option) => !terminal.written.out.includes(option))).toEqual([]);

@@ -106,7 +106,7 @@ const ADVICE: AdviceTable = [
   [
     /^(crypto_cipher|secauth)$/,
     {
-      text: "Messages are signed, but not encrypted. To encrypt them, run `systole keys seal` (docs/explanation/security.md).",
+      text: "Messages are signed, but not encrypted. To encrypt them, run `systole keys seal` (docs/guides/keys.md).",
     },
   ],
   [
