@@ -1,4 +1,4 @@
-// docs/guides/postgresql.md.
+// docs/tutorials/postgresql.md.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { bootThree, explainFailures, Guide, type Three } from "./guide.js";
@@ -17,12 +17,12 @@ explainFailures(() => all);
 
 it("makes a cluster that switches over, and fails over when the primary loses its power", async () => {
   const [alpha, bravo, charlie] = all;
-  const guide = new Guide("guides/postgresql.md", all);
+  const guide = new Guide("tutorials/postgresql.md", all);
   const sql = (statement: string) => `cd /; runuser -u postgres -- psql -XAtqc '${statement}'`;
-  await guide.type("cluster");
+  for (const step of ["install", "init", "join"]) await guide.type(step);
   await guide.type("try");
   await Promise.all(all.map(healthy));
-  await bravo.must(sql("create table numbers as select 42"));
+  await guide.type("write");
   await bravo.cutPower();
   const written = async () =>
     Promise.all(
