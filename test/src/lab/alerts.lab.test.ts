@@ -1,4 +1,4 @@
-// Alerts on two real daemons: the program of docs/guides/monitoring.md hears of nodes and resources.
+// Alerts on two real daemons: the program of plugins/alerts/README.md hears of nodes and resources.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { describeInLab } from "../lab-kit/in-lab.js";
@@ -17,7 +17,7 @@ alerts:
   - { program: ${AGENT}, recipients: [${FILE}] }
 `;
 
-const page = pageText("docs/guides/monitoring.md");
+const page = pageText("plugins/alerts/README.md");
 const agent = /<!-- agent -->\n```sh\n([^]*?)```/.exec(page)?.[1] ?? "";
 
 describeInLab("alerts", () => {

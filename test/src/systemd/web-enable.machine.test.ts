@@ -135,7 +135,7 @@ it("keeps the key and the password from other users, the record, the log and a r
 
 it("takes users, passwords and certificates without a restart, and deletes the former files", async () => {
   const before = await pids();
-  const reader = `prometheus:${passwordIn(await charlie.must(documented("docs/guides/monitoring.md", "enable")))}`;
+  const reader = `prometheus:${passwordIn(await charlie.must(documented("docs/guides/monitoring.md", "prometheus")))}`;
   expect(await statuses(reader)).toEqual(["200", "200", "200"]);
   expect(await move(reader, "alpha")).toMatch(/403$/);
   await alpha.must("systole web disable --user prometheus");

@@ -1,11 +1,11 @@
-// systole-web.service as docs/guides/monitoring.md describes it: certificates and passwords that only root can read, and probes from another host.
+// systole-web.service as plugins/web/README.md describes it: certificates and passwords that only root can read, and probes from another host.
 // @module-tag soak
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { pageText } from "../lab-kit/page-steps.js";
 import { PATIENCE, runsOn, startPair } from "./pair.js";
 import { Site, type Machine } from "./site.js";
 
-const MANUAL = pageText("docs/guides/monitoring.md");
+const MANUAL = pageText("plugins/web/README.md");
 const DROP_IN = /```ini\n(.*?)```/s.exec(MANUAL)?.[1] ?? "";
 const DROP_IN_OF_1_0 = `[Service]
 LoadCredential=web.yml:/etc/systole/web.yml

@@ -22,7 +22,7 @@ declare module "@systole/core" {
 
 const page = (name: string): string =>
   readFileSync(new URL(`../../../../docs/${name}.md`, import.meta.url), "utf8");
-const EXAMPLE = /<!-- alerts -->\n```yaml\n([^]*?)```/.exec(page("alerts"))?.[1] ?? "";
+const EXAMPLE = /<!-- alerts -->\n```yaml\n([^]*?)```/.exec(page("guides/monitoring"))?.[1] ?? "";
 
 let directory: string;
 

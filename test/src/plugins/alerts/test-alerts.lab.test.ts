@@ -1,4 +1,4 @@
-// `systole alerts test` with real programs, among them the agent of docs/guides/monitoring.md.
+// `systole alerts test` with real programs, among them the agent of plugins/alerts/README.md.
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, it } from "vitest";
@@ -7,7 +7,7 @@ import { temporaryDirectory } from "../../../../daemon/src/testkit/temporary-dir
 import { runCommandLine } from "../../../../daemon/src/testkit/command-line.js";
 import { machine } from "../../../../daemon/src/testkit/real-machine.js";
 
-const PAGE = readFileSync(new URL("../../../../docs/guides/monitoring.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../../plugins/alerts/README.md", import.meta.url), "utf8");
 const AGENT = /<!-- agent -->\n```sh\n([^]*?)```/.exec(PAGE)?.[1] ?? "";
 
 let directory: string;
