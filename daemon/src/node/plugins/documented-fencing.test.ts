@@ -13,7 +13,7 @@ import {
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { compositionProblems } from "../../testkit/documented-plugins.js";
+import { composedQuorums, compositionProblems } from "../../testkit/documented-plugins.js";
 import { machine } from "../../testkit/real-machine.js";
 import { systoleYamlSchema } from "../config/systole-yaml/schema.js";
 
@@ -35,7 +35,14 @@ function examples(page: string): readonly string[] {
 describe.runIf(hasPackages)("the documentation of fence devices", () => {
   const all = PAGES.flatMap((page) => examples(page).map((text, index) => ({ page, index, text })));
 
-  it.each(all)("has a valid example $index in $page", async ({ text }) => {
+  const byWatchdog = all.filter(({ text }) => text.includes("watchdog: true"));
+  const byDevice = all.filter((example) => !byWatchdog.includes(example));
+
+  it.each(byWatchdog)("has a valid quorum for the watchdog in example $index of $page", async ({ text }) => {
+    expect(await composedQuorums(text)).toEqual({ quorum: ["majority"], problems: [] });
+  });
+
+  it.each(byDevice)("has a valid example $index in $page", async ({ text }) => {
     const { plugins = [], fence = [] } = v.parse(systoleYamlSchema(machine.installation), parse(text));
     const services = [Clock, ClusterAccess, Confirmations, Logger, Network, Processes, SelfReset];
     const problems = await compositionProblems(plugins, [{ port: FenceDevice, names: fence }], services);
