@@ -17,9 +17,9 @@ export function pageText(page: string): string {
   return readFileSync(new URL(`../../../${page}`, import.meta.url), "utf8");
 }
 
-/** The shell blocks after a marker `<!-- step: NAME on NODE, NODE -->`. */
+/** The shell blocks after a marker `<!-- step: NAME on NODE, NODE -->`, with the lab's names for alpha and bravo. */
 export function stepsOf(file: string): readonly Step[] {
-  const page = pageText(`docs/${file}`);
+  const page = pageText(`docs/${file}`).replaceAll("alpha", "master").replaceAll("bravo", "cluster1");
   return [...page.matchAll(/<!-- step: (.+) on (.+) -->\n```sh\n([^`]*)```/g)].map(
     ([, name = "", nodes = "", text = ""]) => ({
       name,
