@@ -241,8 +241,9 @@ describeInLab("a plugin outside the checkout", () => {
     async () => {
       await lab?.close();
       lab = await openPair({ variant: { resources: "10.10.180.220/24/eth0:0 lamp" } });
-      const steps = stepsOfPage("tutorials/first-plugin.md");
+      const steps = ["tutorials/first-plugin.md", "reference/plugins.md"].flatMap(stepsOfPage);
       expect(steps.map(({ kind }) => kind)).toContain("file");
+      expect(steps).toContainEqual(expect.objectContaining({ where: "a node" }));
       for (const step of steps) {
         const { said, prints } = await follow(step);
         expect(said).toContain(prints);

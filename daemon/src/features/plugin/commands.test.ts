@@ -186,8 +186,8 @@ describe("systole plugin test", () => {
   });
 });
 
-it("docs/tutorials/first-plugin.md lists everything that a plugin can inject", () => {
-  const page = readFileSync(new URL("../../../../docs/tutorials/first-plugin.md", import.meta.url), "utf8");
+it("docs/reference/plugins.md lists everything that a plugin can inject", () => {
+  const page = readFileSync(new URL("../../../../docs/reference/plugins.md", import.meta.url), "utf8");
   const rows = page.split("<!-- injected -->")[1]?.split("\n\n")[0] ?? "";
   const listed = [...rows.matchAll(/^\| `(\w+)` \|/gm)].map(([, name = ""]) => name.toLowerCase());
   const offered = HOST_SERVICES.map(({ port }) => port.replaceAll("-", ""));

@@ -12,7 +12,6 @@ import { systoleYamlSchema } from "../config/systole-yaml/schema.js";
 
 const PAGES = [
   "plugins/agent-function/README.md",
-  "plugins/agent-function/README.md",
   "plugins/fence-function/README.md",
   "plugins/notifier-function/README.md",
 ];
