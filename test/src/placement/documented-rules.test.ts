@@ -54,7 +54,7 @@ function block(page: string, language: string): string {
   return found;
 }
 
-const example = parse(block("many-nodes.md", "yaml")) as RulesWords;
+const example = parse(block("reference/placement.md", "yaml")) as RulesWords;
 const rules = rulesFromWords(example);
 const nodes = Object.keys(example.nodes);
 const running = [
@@ -81,7 +81,9 @@ it("shows the plan that Systole makes for its example", () => {
   const lines = place(rules, state).actions.map(
     ({ id, after, why }) => `${id}${after.length === 0 ? "" : `   after: ${after.join(", ")}`}\n    ${why}`,
   );
-  expect(block("engine-rules.md", "text").trimEnd().split("\n")).toEqual(lines.join("\n").split("\n"));
+  expect(block("internals/engine-rules.md", "text").trimEnd().split("\n")).toEqual(
+    lines.join("\n").split("\n"),
+  );
 });
 
 it("lists the situations of each theme in order, with the decisions of Systole", () => {
