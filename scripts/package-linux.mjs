@@ -93,7 +93,9 @@ async function addInstallation(tree, zshDirectory, build) {
     write(join(tree, `usr/share/man/${path}.gz`), gzipSync(text, { level: 9 }));
   rmSync(join(tree, PROGRAM, "monitoring"), { recursive: true });
   // The manual links to the READMEs of the plugins for their details.
-  const pages = globSync(["*.md", "{plugins,examples}/*/README.md", "witness/README.md", "sdk/api.md"], { cwd: root });
+  const pages = globSync(["*.md", "{plugins,examples}/*/README.md", "witness/README.md", "sdk/api.md"], {
+    cwd: root,
+  });
   for (const name of [...pages, "docs", "examples/postgresql", "packaging/monitoring"])
     cpSync(join(root, name), join(tree, "usr/share/doc/systole", name), { recursive: true });
 }

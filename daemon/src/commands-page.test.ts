@@ -44,7 +44,7 @@ it("docs/reference/commands.md has every command and option", async () => {
   await expect(`# Commands
 
 This page is made from the program. \`systole COMMAND --help\` and \`man systole\` also have examples. All commands have the same
-[exit codes](../guides/maintenance.md#exit-codes), and many take these options:
+[exit codes](daemon.md#exit-codes), and many take these options:
 
 ${[...common].join("")}
 ${commands.map(entry).join("\n")}`).toMatchFileSnapshot("../../docs/reference/commands.md");

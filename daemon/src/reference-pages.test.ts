@@ -74,12 +74,12 @@ it("docs/reference/events.md has every event", async () => {
   expect(sections.flatMap(({ events }) => events)).toHaveLength(all.filter(isChosen).length);
   await expect(`# Events
 
-This page is made from the program. It lists what \`systole events\` shows, and what [alerts](../guides/monitoring.md) and [notifiers](../tutorials/first-plugin.md) can report.
+This page is made from the program. It lists what \`systole events\` shows, and what [alerts](../guides/monitoring.md) and [notifiers](plugins.md) can report.
 
 An event has a name, a severity, the node that reports it, a time, and fields. Programs should read names and fields, because sentences may change.
 
 - A field with \`?\` may be absent. A field that ends with \`Ms\` is in milliseconds.
-- \`why\` and \`reason\` are sentences; \`cause\` is [a fixed word](../guides/troubleshooting.md#why-did-it-happen).
+- \`why\` and \`reason\` are sentences; \`cause\` is [a fixed word](daemon.md#log).
 - \`debug\` events are only in the log.
 - The log and the journal also have lines that are not declared as events. They are shown with their fields, and may change in any version.
 

@@ -28,10 +28,10 @@ export const ERROR_CODES = [
   // The configuration names a network interface or a serial port that this machine does not have. Compare the name with `ip link` and `ls /dev/tty*`.
   "INTERFACE_NOT_FOUND",
   // A key for encrypted packets is missing, damaged, or cannot be written. The message names the file. Run `systole keys new`, or copy the `NODE.pub` of that
-  // node again ([security.md](../explanation/security.md#key-files)).
+  // node again ([Key files](../guides/keys.md#key-files)).
   "KEYS_INVALID",
   // A key file or its directory can be read or replaced by others, is a link, or belongs to another user. Run the command in the message. If others could
-  // read the secret key, [replace it](../explanation/security.md#revoke-a-stolen-key).
+  // read the secret key, [replace it](../guides/keys.md#revoke-a-stolen-key).
   "KEYS_PERMISSIONS",
   // A message of this node cannot be encoded: a field has an unknown type, a name has a forbidden character, or the nesting is too deep. Correct the
   // program that sends it. Malformed messages of other nodes are counted and dropped instead.
@@ -76,7 +76,7 @@ export const ERROR_CODES = [
   // The daemon could not read or write its saved state. Check free space and permissions, and see [damaged state](../guides/troubleshooting.md#damaged-state).
   "STORE_FAILED",
   // The files of a group were not compared or copied. The message names the cause, such as an unknown group, a failed test or frames that are not sealed.
-  // [sync.md](../guides/sync-files.md) has the rules.
+  // [The guide](../guides/sync-files.md) has the rules.
   "SYNC_REFUSED",
   // A medium could not send a frame. You need not react to a single one, because the protocol repeats what matters. If a medium keeps failing, `systole
   // status` shows its link as dead: check the interface and the cable.

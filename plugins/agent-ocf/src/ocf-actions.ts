@@ -1,4 +1,4 @@
-// Runs single actions of OCF agents: finds the agent's file, sets its environment and translates its exit code. docs/reference/ocf-agents.md documents the same
+// Runs single actions of OCF agents: finds the agent's file, sets its environment and translates its exit code. plugins/agent-ocf/README.md documents the same
 // exit codes for users.
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";

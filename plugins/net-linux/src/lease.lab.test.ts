@@ -9,7 +9,7 @@ import { OWNER_TAG } from "./ip-address.js";
 import { canMakeHosts, eventually, hostsOfSuite, silent, VIP, VIP6 } from "./testing/two-hosts.js";
 
 const LEASE_MS = 1000;
-/** The delay of the kernel, which docs/explanation/virtual-ips.md gives, and that of a busy machine. */
+/** The delay of the kernel, which plugins/agent-ipaddr/README.md gives, and that of a busy machine. */
 const LATE_MS = 3000;
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -21,7 +21,7 @@ Examples:
   systole web --probe http://:9665                       let load balancers ask for /group/NAME, and nothing else
   curl http://127.0.0.1:9664/group/web                   200 if this node serves the group web, otherwise 503
 
-docs/guides/monitoring.md lists the addresses and the metrics.
+plugins/web/README.md lists the addresses and the metrics.
 `;
 
 const ENABLE_HELP = `

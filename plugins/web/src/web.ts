@@ -99,7 +99,7 @@ function* warningsOf(
   if (!isLoopback(place) && tls === undefined)
     yield "passwords cross the network in clear text; add tls_server_config to the web configuration file";
   if (webConfig !== undefined && dirname(webConfig) === machine.process.env["CREDENTIALS_DIRECTORY"])
-    yield "LoadCredential= copies files only at the start, so a renewed certificate or a removed password needs a restart; use systole-web-files.service instead, as docs/guides/monitoring.md describes";
+    yield "LoadCredential= copies files only at the start, so a renewed certificate or a removed password needs a restart; use systole-web-files.service instead, as plugins/web/README.md describes";
 }
 
 function isLoopback({ address }: Place): boolean {

@@ -1,4 +1,4 @@
-// docs/recipes/haproxy.md, and on its cluster replace-a-machine.md and backup.md.
+// docs/recipes/haproxy.md, and on its cluster nodes.md and backup.md.
 // @module-tag soak
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DOWNLOAD_BYTES } from "../lab-kit/lasting-connections.js";

@@ -18,6 +18,8 @@ it("ends with a switchover and a failover", async () => {
   expect(await guide.type("ask")).toContain("Hello from bravo");
 
   await all[1].cutPower();
-  await expect.poll(() => guide.type("check"), PATIENCE).toMatch(/^DEGRADED: web is served.*bravo is offline/s);
+  await expect
+    .poll(() => guide.type("check"), PATIENCE)
+    .toMatch(/^DEGRADED: web is served.*bravo is offline/s);
   expect(await guide.type("ask")).toMatch(/Hello from (alpha|charlie)/);
 });

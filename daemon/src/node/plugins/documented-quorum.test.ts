@@ -4,7 +4,9 @@ import { describe, expect, it } from "vitest";
 import { composedQuorums } from "../../testkit/documented-plugins.js";
 
 const page = ["majority", "etcd"]
-  .map((name) => readFileSync(new URL(`../../../../plugins/quorum-${name}/README.md`, import.meta.url), "utf8"))
+  .map((name) =>
+    readFileSync(new URL(`../../../../plugins/quorum-${name}/README.md`, import.meta.url), "utf8"),
+  )
   .join("");
 const examples = [...page.matchAll(/```yaml\n([\s\S]*?)```/g)].map(([, text]) => text ?? "");
 

@@ -43,7 +43,7 @@ export const DOCTOR_PROBLEMS = {
     text: "{reason}",
     matters: "A single failure causes an outage.",
     advice: "Fix the cause, unless this is intended.",
-    meaning: `A risk in the [forecast](../guides/maintenance.md#the-forecast). ${WARNING}`,
+    meaning: `A risk in the [forecast](../guides/production.md#3-simulate-failures). ${WARNING}`,
   },
   "witness-missing": {
     text: "The cluster has two nodes and no witness.",
@@ -62,7 +62,7 @@ export const DOCTOR_PROBLEMS = {
     matters: "If it keeps running but answers with errors or not at all, it may still count as healthy.",
     advice:
       "Under `resources` in systole.yaml, give {resource} a check that it passes, such as {setting}, then run `systole apply`.",
-    meaning: `A service can be [checked with \`http\` or \`tcp\`](resources.md#monitoring-by-a-request). A unit that has answered on no TCP port of a virtual IP is not reported. ${WARNING}`,
+    meaning: `A service can be [checked with \`http\` or \`tcp\`](resources.md#http-and-tcp-health-checks). A unit that has answered on no TCP port of a virtual IP is not reported. ${WARNING}`,
   },
   "switchover-drops-connections": {
     text: "A switchover of {group} drops connections, because {resource} must stop before it starts on the next node.",
@@ -115,7 +115,7 @@ export const DOCTOR_PROBLEMS = {
     text: "The files of {resource} have changed since it loaded them, and no test is configured for them.",
     matters: "All nodes get these files, so an error in them would keep every node from taking over.",
     advice: "Run `systole restart {resource}` at a convenient time.",
-    meaning: `A [\`test\` under \`sync\`](../guides/sync-files.md#the-test) checks the files without a restart. ${WARNING}`,
+    meaning: `A [\`test\` under \`sync\`](../guides/sync-files.md#test-changes-before-they-are-copied) checks the files without a restart. ${WARNING}`,
   },
   "files-not-compared": {
     text: "Could not compare {files} on {node}. Reason: {reason}.",

@@ -251,7 +251,7 @@ export function needsSentences(all: readonly Needs[], copied: readonly string[])
     untested.length === 0
       ? []
       : [
-          `Nothing tests the files of ${untested.join(", ")}, so an error in them would reach all nodes. Add a \`test\` under \`sync\` (docs/guides/sync-files.md#the-test).`,
+          `Nothing tests the files of ${untested.join(", ")}, so an error in them would reach all nodes. Add a \`test\` under \`sync\` (docs/guides/sync-files.md#test-changes-before-they-are-copied).`,
         ];
   const behind = dataFindings(all);
   const remedy = behind.slice(0, 1).map(({ matters, advice }) => `${matters} ${advice}`);

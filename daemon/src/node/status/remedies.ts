@@ -37,7 +37,7 @@ export function adviceOf(remedy: Remedy, group: string, status: Seen): string {
     case "fence":
       return `If you are sure that ${remedy.node} is off, run ${advised`systole fence confirm ${remedy.node}`}.`;
     case "cleanup":
-      return `Mend the cause, then run ${advised`systole cleanup ${group}`}.`;
+      return `Fix the cause, then run ${advised`systole cleanup ${group}`}.`;
     case "move":
       return `End that on ${remedy.node}, or run ${advised`systole move ${group}`}.`;
     case "clear":

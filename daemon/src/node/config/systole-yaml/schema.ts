@@ -130,7 +130,7 @@ const OwnKeys = mapping({
   ),
   plugins: optional(
     list(PluginEntry, SYSTOLE_YAML_LIMITS.plugins, "plugins can be named"),
-    "Plugins to load besides those that the configuration needs anyway, e.g. `[{ use: quorum-majority }]`. They register in this order. A plugin of your own is loaded only if it is named here. See docs/tutorials/first-plugin.md.",
+    "Plugins to load besides those that the configuration needs anyway, e.g. `[{ use: quorum-majority }]`. They register in this order. A plugin of your own is loaded only if it is named here. See docs/reference/plugins.md.",
   ),
   transports: optional(
     names(SYSTOLE_YAML_LIMITS.transports),
@@ -194,7 +194,7 @@ const OwnKeys = mapping({
       ),
       health: optional(
         Health,
-        "Lets the attributes whose names begin with `#health` count for every group. With `{}`, groups leave a node on which one is `red`. See docs/reference/placement.md#health-of-nodes.",
+        "Lets the attributes whose names begin with `#health` count for every group. With `{}`, groups leave a node on which one is `red`. See docs/reference/placement.md#node-health.",
       ),
     }),
     "Rules of all groups and resources that do not set their own.",
