@@ -43,7 +43,7 @@ it("docs/reference/commands.md has every command and option", async () => {
   };
   await expect(`# Commands
 
-This page is made from the program. \`systole COMMAND --help\` and \`man systole\` also have examples. All commands have the same
+This page is generated from the source. \`systole COMMAND --help\` and \`man systole\` also have examples. All commands have the same
 [exit codes](daemon.md#exit-codes), and many take these options:
 
 ${[...common].join("")}

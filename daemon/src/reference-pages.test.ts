@@ -74,7 +74,7 @@ it("docs/reference/events.md has every event", async () => {
   expect(sections.flatMap(({ events }) => events)).toHaveLength(all.filter(isChosen).length);
   await expect(`# Events
 
-This page is made from the program. It lists what \`systole events\` shows, and what [alerts](../guides/monitoring.md) and [notifiers](plugins.md) can report.
+This page is generated from the source. It lists what \`systole events\` shows, and what [alerts](../guides/monitoring.md) and [notifiers](plugins.md) can report.
 
 An event has a name, a severity, the node that reports it, a time, and fields. Programs should read names and fields, because sentences may change.
 
@@ -115,7 +115,7 @@ function problemList(problems: Readonly<Record<string, DeclaredProblem>>): strin
 it("docs/reference/problems.md has every problem", async () => {
   await expect(`# Problems
 
-This page is made from the program. Look up a problem by its \`name\`, as \`systole status --json\` and \`systole doctor --json\` print it.
+This page is generated from the source. Look up a problem by its \`name\`, as \`systole status --json\` and \`systole doctor --json\` print it.
 
 ## In the status
 

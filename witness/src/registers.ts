@@ -7,7 +7,7 @@ import { isRecord, parsedJson } from "@systole/sdk";
 import type { TextStore } from "./leases.js";
 
 // An item of DynamoDB has at most 400 KB.
-/** @limit Cluster record: Size of the record on a witness or in etcd. The write fails, and names the size. */
+/** @limit Cluster state: Size of the cluster state on a witness or in etcd. The write fails, and names the size. */
 export const MAX_REGISTER_BYTES = 300_000;
 /** Maximum size of a call to a witness, and of its answer. */
 export const MAX_CALL_BYTES = MAX_REGISTER_BYTES + 1024;

@@ -41,7 +41,7 @@ export const LIMITS = {
    * reads the configuration. A group also moves after `claimMs` to a node that could not prepare it.
    */
   claimMs: 5000,
-  /** @limit Cluster record: Time after which a move ends if its group has not arrived, or if the node that was asked is lost. Move the group again. */
+  /** @limit Cluster state: Time after which a move ends if its group has not arrived, or if the node that was asked is lost. Move the group again. */
   moveMs: 600_000,
   /** A promotion waits at most this long for the copies to be monitored anew. */
   surveyMs: 60_000,
@@ -95,14 +95,14 @@ export const LIMITS = {
   probeRoundMs: 100,
   /** Rounds without an answer before an early takeover. */
   silentRounds: 3,
-  /** @limit Addresses: Addresses of one node that are probed. A node with more loses its groups only at `deadtime`. */
+  /** @limit Virtual IPs: Virtual IPs of one node that are probed. A node with more loses its groups only at `deadtime`. */
   probedAddresses: 64,
   /** While an owner is heard, its addresses are probed at this interval; after `probeRetryMs` if one has not answered. */
   probeEveryMs: 60_000,
   probeRetryMs: 10_000,
-  /** @limit Addresses: Time after an early takeover in which the same group waits for `deadtime`. */
+  /** @limit Virtual IPs: Time after an early takeover in which the same group waits for `deadtime`. */
   earlyAgainMs: 60_000,
-  /** @limit Addresses: Time for which a node without quorum keeps a stateless service and its connections. It stops the group. */
+  /** @limit Virtual IPs: Time for which a node without quorum keeps a stateless service and its connections. It stops the group. */
   holdMs: 60_000,
   /** The quorum is asked every quarter of `deadtime`, but within these bounds. The lower one holds only without a grant. */
   shortestQuorumPauseMs: 250,
@@ -119,7 +119,7 @@ export const LIMITS = {
   briefBytes: 300,
   /** Rounds of decisions for one input. Needing more means that two rules contradict each other: the last result holds until the next input. */
   decisionRounds: 8,
-  /** @limit Cluster record: Requests of operators that are under way. */
+  /** @limit Cluster state: Requests of operators that are under way. */
   pendingRequests: 16,
 } as const;
 
@@ -157,13 +157,13 @@ export const PLACEMENT_LIMITS = {
   placementGroups: 1000,
   placementConstraints: 2000,
   instancesPerNode: 100,
-  /** @limit Cluster record: Size of each kind of setting, such as bans or attributes. The change is refused, and the answer says what to end. */
+  /** @limit Cluster state: Size of each kind of setting, such as bans or attributes. The change is refused, and the answer says what to end. */
   recordPartBytes: 1_000_000,
-  /** @limit Cluster record: Characters of an attribute's value. */
+  /** @limit Cluster state: Characters of an attribute's value. */
   attributeCharacters: 4096,
-  /** @limit Cluster record: Characters of a plugin's value, or of the settings that a database shares. */
+  /** @limit Cluster state: Characters of a plugin's value, or of the settings that a database shares. */
   valueCharacters: 32_768,
-  /** @limit Cluster record: Size of a node's attributes that last until a reboot. */
+  /** @limit Cluster state: Size of a node's attributes that last until a reboot. */
   nodeAttributeBytes: 256_000,
   /** Changes of the cluster state that one node has requested and that are not answered yet. */
   recordChanges: 64,

@@ -22,8 +22,8 @@ export const ERROR_CODES = [
   // The engine found a contradiction in its own state. The node stops its groups and exits, so that its peers can take over. This is a defect of Systole:
   // report it with the log and `details`.
   "ENGINE_INVARIANT",
-  // A message was not sent because it is larger than a frame, or than the medium can carry. `details` has both sizes if they are known. Send less at once,
-  // or use a medium with larger frames.
+  // A message was not sent because it is larger than a packet, or than the link can carry. `details` has both sizes if they are known. Send less at once,
+  // or use a link with larger packets.
   "FRAME_TOO_LARGE",
   // The configuration names a network interface or a serial port that this machine does not have. Compare the name with `ip link` and `ls /dev/tty*`.
   "INTERFACE_NOT_FOUND",
@@ -75,13 +75,13 @@ export const ERROR_CODES = [
   "SECRET_UNREADABLE",
   // The daemon could not read or write its saved state. Check free space and permissions, and see [damaged state](../guides/troubleshooting.md#damaged-state).
   "STORE_FAILED",
-  // The files of a group were not compared or copied. The message names the cause, such as an unknown group, a failed test or frames that are not sealed.
+  // The files of a group were not compared or copied. The message names the cause, such as an unknown group, a failed test or packets that are not encrypted.
   // [The guide](../guides/sync-files.md) has the rules.
   "SYNC_REFUSED",
-  // A medium could not send a frame. You need not react to a single one, because the protocol repeats what matters. If a medium keeps failing, `systole
+  // A link could not send a packet. You need not react to a single one, because the protocol repeats what matters. If a link keeps failing, `systole
   // status` shows its link as dead: check the interface and the cable.
   "TRANSPORT_SEND_FAILED",
-  // A medium could not be opened. Check that the port is free (heartbeat may still run), that the address belongs to this machine, and that the daemon has
+  // A link could not be opened. Check that the port is free (heartbeat may still run), that the address belongs to this machine, and that the daemon has
   // the permission. The error is retryable if waiting can help.
   "TRANSPORT_START_FAILED",
 ] as const;

@@ -201,7 +201,7 @@ export interface NetworkSockets {
   ): Promise<void>;
 }
 
-/** @limit Addresses: Connections of one node whose clients learn of its failure at once. Further clients learn of it when they send. */
+/** @limit Virtual IPs: Connections of one node whose clients learn of its failure at once. Further clients learn of it when they send. */
 export const MAX_LISTED_CONNECTIONS = 20_000;
 
 /** Where packets of open TCP connections go: the host that answered for the address before. */

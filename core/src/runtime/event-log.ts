@@ -3,7 +3,7 @@ import { logEvent, newEvent } from "../events/index.js";
 import type { Clock, EngineEvent, Logger } from "../ports/index.js";
 
 const WINDOW_MS = 10_000;
-/** @limit Journal and history: Lines of one event in the log, in ten seconds. Further ones are counted in `log.suppressed`. */
+/** @limit Event log and history: Lines of one event in the log, in ten seconds. Further ones are counted in `log.suppressed`. */
 const EVENTS_PER_WINDOW = 20;
 
 interface Window {

@@ -25,9 +25,9 @@ import {
 } from "./track.js";
 
 export const HISTORY_LIMITS = {
-  /** @limit Journal and history: Changes in the history, in equal shares for the groups. The oldest are forgotten. */
+  /** @limit Event log and history: Changes in the history, in equal shares for the groups. The oldest are forgotten. */
   servings: 20_000,
-  /** @limit Journal and history: Changes of one group in the history. The oldest are forgotten. */
+  /** @limit Event log and history: Changes of one group in the history. The oldest are forgotten. */
   ofOneGroup: 2000,
   watch: 1000,
   jobs: 200,

@@ -28,7 +28,7 @@ const DEFAULT_DEAD_MS = 30_000;
 const SECOND_MS = 1000;
 
 // The daemon ends a drain after 60 s.
-/** @limit Addresses: Longest `drain` of a switchover. */
+/** @limit Virtual IPs: Longest `drain` of a switchover. */
 const MAX_DRAIN_MS = 50_000;
 
 const OBJECT = "must be an object, such as { leaseMs: 1000, deadMs: 3000 }";
@@ -99,7 +99,7 @@ export const ADDRESS_LIMITS = {
   largestShare: 0.2,
   /** For how many addresses the watch for claims begins between two signs of life. */
   watchesPerPulse: 128,
-  /** @limit Addresses: Times in a minute that a removed address is restored. The resource fails. */
+  /** @limit Virtual IPs: Times in a minute that a removed address is restored. The resource fails. */
   putBacks: 5,
   putBackWindowMs: 60_000,
   /** The least time between two restorations. `ip address flush` repeats its removals until it finds none to do. */

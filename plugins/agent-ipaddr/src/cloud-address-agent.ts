@@ -38,13 +38,13 @@ export interface CloudAddressInit extends DeliveryInit {
 }
 
 const CLOUD_LIMITS = {
-  /** @limit Addresses: Wait of a start for the cloud. The services start, and the node goes on trying. */
+  /** @limit Virtual IPs: Wait of a start for the cloud. The services start, and the node goes on trying. */
   startMs: 10_000,
-  /** @limit Addresses: Wait of a switchover for the cloud. The group returns, unless the cloud may have begun; then both nodes serve until it answers. */
+  /** @limit Virtual IPs: Wait of a switchover for the cloud. The group returns, unless the cloud may have begun; then both nodes serve until it answers. */
   moveMs: 45_000,
   /** A failure after this time ends that wait. */
   movePatienceMs: 10_000,
-  /** @limit Addresses: Wait for the cloud after a failover. Then the group leaves for a node whose cloud answers. */
+  /** @limit Virtual IPs: Wait for the cloud after a failover. Then the group leaves for a node whose cloud answers. */
   deliveryMs: 30_000,
   /** The former node serves so long after the cloud has named another one, because the cloud's routers follow later. */
   lingerMs: 10_000,

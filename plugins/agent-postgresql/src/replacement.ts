@@ -18,7 +18,7 @@ import { Stall } from "./stall.js";
 import { isSegment, positionOf, startOf } from "./wal.js";
 
 const CHECKPOINT_MS = 3_600_000;
-/** @limit Databases: Wait of a rewind for a free connection to the primary. The data is copied anew, which needs none. */
+/** @limit Databases: Wait of a rewind for a free connection to the primary. The data is copied again, which needs none. */
 const CONNECTION_MS = 20_000;
 const WATCH_MS = 5000;
 /** @limit Databases: Rewinds whose removed log is kept. The oldest is deleted. */

@@ -3,7 +3,7 @@ import { DECLARATIONS, typed } from "@systole/core/events";
 import type { EventCause } from "@systole/core/ports";
 import type { JournalEntry } from "@systole/daemon/internal/host";
 
-/** @limit Journal and history: Entries among which `explain` looks for a cause. No cause is named. */
+/** @limit Event log and history: Entries among which `explain` looks for a cause. No cause is named. */
 export const REACH = 1000;
 /** Older entries are no causes. Starts and operators' requests may take minutes. */
 export const WITHIN_MS = 15 * 60_000;

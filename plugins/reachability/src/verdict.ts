@@ -14,7 +14,7 @@ import * as v from "valibot";
 import { PROBE_RESULTS } from "@systole/daemon/internal/host";
 import { FIRST_RANDOM_PORT, type Listener } from "./listeners.js";
 
-/** @limit Resources: Addresses of a group, and ports of each, that peers probe. Further ones are not probed. */
+/** @limit Resources: Virtual IPs of a group, and ports of each, that peers probe. Further ones are not probed. */
 export const MAX_PROBED = 8;
 /** `discard`, on which nothing listens. */
 const CLOSED_PORT = 9;

@@ -15,7 +15,7 @@ import { type Binding, familyOf, type InterfaceFacts, sourceOf, whyUnusable } fr
 import { type Listener, type Outcome, Reader, Writer } from "./udp-sockets.js";
 
 // 65535 bytes less 28 bytes of headers.
-/** @limit Messages: Size of a frame over UDP. The message is compressed, or not sent. */
+/** @limit Messages: Size of a packet over UDP. The message is compressed, or not sent. */
 export const MAX_FRAME_BYTES = 65507;
 /** Fits into the 1280 bytes that every path of IPv6, and nearly every tunnel, carries. QUIC assumes the same. */
 const PACKET_BYTES = 1200;

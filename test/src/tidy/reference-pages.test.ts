@@ -9,7 +9,7 @@ it("docs/reference/errors.md has every error code", async () => {
   const sections = found.map(([, comment = "", code]) => `## ${code}\n\n${comment.replaceAll("  // ", "")}`);
   await expect(`# Error codes
 
-This page is made from the program. Look up the code of a failure in the log or in a plugin to see its cause and what to do. The codes that
+This page is generated from the source. Look up the code of a failure in the log or in a plugin to see its cause and what to do. The codes that
 \`systole check\` prints are not listed, because each of its messages says what to do.
 
 A \`SystoleError\` has a \`code\`, a \`message\` for people, and for programs \`details\` and \`retryable\`. A retryable call may succeed later without a
@@ -25,10 +25,10 @@ const SECTIONS = [
   "Configuration",
   "Resources",
   "Databases",
-  "Cluster record",
-  "Addresses",
+  "Cluster state",
+  "Virtual IPs",
   "Commands",
-  "Journal and history",
+  "Event log and history",
   "Alerts",
   "Files",
   "Fencing and quorum",
@@ -56,12 +56,15 @@ it("docs/reference/limits.md has every limit that is marked in the source", asyn
       .map(([, , what, beyond = "It is refused.", name = "", value = ""]) => {
         return `| ${what} | ${valueText(name, value)} | ${beyond} |\n`;
       });
-    return { rows, text: `## ${title}\n\n| limit | value | beyond it |\n|---|---|---|\n${rows.join("")}` };
+    return {
+      rows,
+      text: `## ${title}\n\n| Limit | Value | Beyond the limit |\n|---|---|---|\n${rows.join("")}`,
+    };
   });
   expect(tables.flatMap(({ rows }) => rows)).toHaveLength(code.split("@limit ").length - 1);
   await expect(`# Limits
 
-This page is made from the program. It lists the limits that an operator can meet. Every other queue, retry and size is bounded too, by a constant
+This page is generated from the source. It lists the limits that an operator can meet. Every other queue, retry and size is bounded too, by a constant
 beside its code. The limits of single keys are in [the reference of systole.yaml](systole-yaml-keys.md).
 
 ${tables.map(({ text }) => text).join("\n")}`).toMatchFileSnapshot("../../../docs/reference/limits.md");

@@ -4,15 +4,15 @@ import { copyName } from "./copy-names.js";
 import { type Ballot, isSameBallot, type Ledger, type SyncSet } from "./sync-set.js";
 
 export const REPLICATION_LIMITS = {
-  /** @limit Databases: Terms that a copy may miss. It is copied anew instead of rewound. */
+  /** @limit Databases: Terms that a replica may miss. It is copied again instead of rewound. */
   history: 16,
   /** @limit Databases: Wait of a new primary for standbys that are about to catch up. It begins without them, and adds them later. */
   gatherMs: 2000,
   /** @limit Databases: Time for which commits wait for a standby whose stream has ended. The primary goes on without it. */
   reconnectMs: 2000,
-  /** @limit Databases: Log that a standby has yet to apply. It is not promoted while another copy is ahead by more. */
+  /** @limit Databases: WAL that a standby has yet to apply. It is not promoted while another replica is ahead by more. */
   nearBytes: 64 * 1024 * 1024,
-  /** @limit Databases: Time without progress of a copy that has work. For a primary the status shows an outage, and a standby is not promoted. */
+  /** @limit Databases: Time without progress of a replica that has work. For a primary the status shows an outage, and a standby is not promoted. */
   stallMs: 4000,
   /** A candidate that has fetched nothing for `stuck` leaves the role to the copy that is ahead. It may try again after `retry`. */
   fetchMs: { stuck: 5000, retry: 30_000 },

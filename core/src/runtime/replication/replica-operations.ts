@@ -5,7 +5,7 @@ import { type Facts, heardPeers, livePrimary, type Report } from "../../engine/r
 import type { AgentOrder, OperationResult, ResourceAgent } from "../../ports/index.js";
 import type { ReplicaKeeper } from "./replica-keeper.js";
 
-/** @limit Databases: Wait of a start for its server, and of a stop for the other copies to go on without this one. The operation goes on. */
+/** @limit Databases: Wait of a start for its server, and of a stop for the other replicas to go on without this one. The operation goes on. */
 const SETTLE_MS = 10_000;
 /** @limit Databases: Wait of a switchover until the standbys have the primary's settings. It goes on, and the status names a standby that lacks them. */
 const SETTINGS_MS = 30_000;

@@ -80,7 +80,7 @@ it("docs/reference/systole-yaml-keys.md has every key", async () => {
   const top = everyKey(machine.installation).filter((path) => !path.includes("."));
   await expect(`# Keys of systole.yaml
 
-This page is made from the program. It lists every key of [systole.yaml](systole-yaml.md); \`systole config explain KEY\` shows one.
+This page is generated from the source. It lists every key of [systole.yaml](systole-yaml.md); \`systole config explain KEY\` shows one.
 
 A dot separates a key from the key above it, also in the entries of a list. Capitals stand for a name that you choose. A time is at most a week.
 

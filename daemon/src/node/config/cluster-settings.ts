@@ -148,7 +148,7 @@ export const DEFAULT_BAUD = 19_200;
 export const BAUD_RATES: readonly number[] = [9600, 19_200, 38_400, 57_600, 115_200, 230_400, 460_800];
 /** @limit Configuration: Nodes. */
 export const MAX_NODES = 100;
-/** @limit Configuration: Media. */
+/** @limit Configuration: Links under `media`. */
 export const MAX_MEDIA = 64;
 // As many as the plugin transport-mqtt takes.
 /** @limit Configuration: MQTT brokers. */

@@ -3,15 +3,15 @@ import type { JournalEntry } from "@systole/sdk/daemon";
 import { orUndefined } from "../../kit/or-undefined.js";
 
 export const JOURNAL_LIMITS = {
-  /** @limit Journal and history: Size of a file of the journal. The next file is begun. */
+  /** @limit Event log and history: Size of a file of the event log. The next file is begun. */
   fileBytes: 2 * 1024 * 1024,
-  /** @limit Journal and history: Files of the journal. The oldest is deleted. */
+  /** @limit Event log and history: Files of the event log. The oldest is deleted. */
   files: 5,
-  /** @limit Journal and history: Size of an entry, which may list all groups and their resources. It is written without its fields. */
+  /** @limit Event log and history: Size of an entry, which may list all groups and their resources. It is written without its fields. */
   entryBytes: 256 * 1024,
-  /** @limit Journal and history: Entries that wait for a slow disk. Further ones are dropped, and counted in `journal.dropped`. */
+  /** @limit Event log and history: Entries that wait for a slow disk. Further ones are dropped, and counted in `journal.dropped`. */
   waitingBytes: 1024 * 1024,
-  /** @limit Journal and history: Entries of one name in ten seconds. Further ones are counted in `log.suppressed`. */
+  /** @limit Event log and history: Entries of one name in ten seconds. Further ones are counted in `log.suppressed`. */
   perName: 100,
   /** Entries in memory for clients that follow events. */
   recent: 1000,

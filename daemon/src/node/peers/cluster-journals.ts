@@ -16,7 +16,7 @@ import { inTime, journalDirectory, lastEntries } from "../journal/read-journal.j
 import { askNode, askNodes, fewAtOnce, unlessDaemonIsDown } from "./ask-nodes.js";
 import { JournalPage } from "./journal-service.js";
 
-/** @limit Commands: Characters that `explain` and `events` read of all journals. Older entries are left out, with a warning. */
+/** @limit Commands: Characters that `explain` and `events` read of all event logs. Older entries are left out, with a warning. */
 const MAX_CHARACTERS = 64 * 1024 * 1024;
 const POLL_MS = 500;
 /** Clocks that differ by more put the events of two nodes into a wrong order. */

@@ -290,8 +290,7 @@ export const STATUS_PROBLEMS = {
     why: "Reason: {reason}.",
     matters: "What the plugin does may be late or missing. Services keep running.",
     advice: "Install a corrected version with `systole plugin add`.",
-    meaning:
-      "The problem ends five minutes after the last fault, or when a medium that was late has started.",
+    meaning: "The problem ends five minutes after the last fault, or when a link that was late has started.",
     permitsUpdate: true,
   },
   "update-stopped": {
