@@ -64,10 +64,20 @@ it("names only existing commands, which have the options that the text promises"
     const [, command = "nothing"] = /^Usage: systole ([a-z ]+)/.exec(terminal.written.out) ?? [];
     // An argument, e.g. `all`, follows the name of the command.
     expect(`${words.join(" ")} `).toContain(command);
-    // Commands that only read have no timeout.
-    const reading = ["status", "events", "monitor", "plan", "explain", "doctor", "check", "list"];
-    const onlyReads = words.some((word) => reading.includes(word));
-    const options = onlyReads ? ["--json"] : ["--timeout", "--json"];
+    // Commands that only read have no timeout, and `init` and `update` have limits of their own.
+    const untimed = [
+      "status",
+      "events",
+      "monitor",
+      "plan",
+      "explain",
+      "doctor",
+      "check",
+      "list",
+      "init",
+      "update",
+    ];
+    const options = words.some((word) => untimed.includes(word)) ? ["--json"] : ["--timeout", "--json"];
     for (const option of options) expect(terminal.written.out).toContain(option);
   }
 });

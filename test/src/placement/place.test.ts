@@ -185,7 +185,7 @@ describe("the reason of a placement", () => {
       "an operator moved it to bravo",
     );
     expect(why(placed({ groups, runs: ["web alpha failed"], failures: ["web alpha 3"] }), "web")).toBe(
-      "web failed 3 times on alpha; bravo had the highest score, 100 (charlie 0)",
+      "web failed 3 times on alpha, and bravo had the highest score, 100 (charlie 0)",
     );
   });
 

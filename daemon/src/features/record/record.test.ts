@@ -55,7 +55,7 @@ function ask(question: RecordQuestion, request = echo, from = STATUS.self): unkn
 it("shows the agreement, the settings, and both versions of each conflict", async () => {
   expect(recordText((await ask(SHOW)) as RecordReport)).toMatchInlineSnapshot(`
     "Version:   7, confirmed by the nodes that master reaches
-    Agreement: by merge: there are two nodes
+    Agreement: by merge (there are two nodes)
     Leader:    master
     Problem:   a disk is full
 

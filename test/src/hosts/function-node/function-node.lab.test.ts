@@ -39,7 +39,7 @@ const STORY = [
   "beta dead: silent",
   "beta up: started",
   "claims for alpha: alpha is its home node",
-  "claims for gamma: beta is dead",
+  "claims for gamma: beta is offline",
   "gamma active: joined",
   "gamma up: started",
 ];
