@@ -1,11 +1,13 @@
-// The one query by which a running server is observed. It reads only memory, and on a standby that does not stream the control file.
+// The one query by which a running server is observed. It reads only memory, except on a standby that does not stream. That one takes its timeline from
+// the names of its WAL segments, because the control file can be several failovers behind.
 import { REPLICATION_ROLE } from "./settings.js";
 import { FAILS_OVER, HELD, IS_OWN, IS_SUBSCRIBED, IS_SYNCED } from "./slots.js";
 
 export const STATE = `select pg_is_in_recovery() as "isStandby", position::float8, (pg_last_wal_receive_lsn() - '0/0')::float8 as received,
   (extract(epoch from pg_last_xact_replay_timestamp()) * 1000)::int8::float8 as "latestWriteMs",
   case when pg_is_in_recovery() then coalesce((select nullif(received_tli, 0) from pg_stat_wal_receiver),
-    (select greatest(timeline_id, min_recovery_end_timeline) from pg_control_checkpoint(), pg_control_recovery()))
+    (select ('x' || left(max(name), 8))::bit(32)::int from pg_ls_waldir() where name ~ '^[0-9A-F]{24}$'),
+    (select timeline_id from pg_control_checkpoint()))
     else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end as timeline,
   current_setting('primary_conninfo') as connection, current_setting('synchronous_standby_names') as names,
   current_setting('archive_mode') <> 'off' as archives, processes.*, slots.*, senders.*

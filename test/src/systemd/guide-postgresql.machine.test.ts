@@ -29,4 +29,13 @@ it("makes a cluster that switches over, and fails over when the primary loses it
       [alpha, charlie].map(async (one) => (await one.run(sql("delete from numbers returning *"))).stdout),
     );
   await expect.poll(written, { timeout: 90_000, interval: 500 }).toContain("42\n");
+
+  // The last replica no longer streams, and its control file is from before the failover.
+  const isPrimary = (await alpha.must(sql("select pg_is_in_recovery()"))).startsWith("f");
+  const [primary, last] = isPrimary ? [alpha, charlie] : [charlie, alpha];
+  const streamed = await last.must(sql("select received_tli from pg_stat_wal_receiver"));
+  await primary.cutPower();
+  await last.must(`systole node delete bravo ${primary.name} --force --accept-loss`);
+  const offer = async () => Object.values(await last.run(`systole promote db ${last.name}`)).join(" ");
+  await expect.poll(offer, { timeout: 60_000 }).toContain(`${last.name} is at timeline ${streamed.trim()},`);
 });

@@ -128,9 +128,11 @@ it("keeps the key and the password from other users, the record, the log and a r
     expect((await alpha.run(`${asReader} cat ${file}`)).stderr).toContain("Permission denied");
   await bravo.must("mkdir report; cd report; systole report; tar -xf *; journalctl > journal");
   const found = `grep -rlF -e "$(sed -n 2p /etc/ha.d/web/*.key)" -e "$(cat /etc/ha.d/web/*.hash)" -e ${admin.slice(6)}`;
-  expect(await bravo.must(`${found} report /var/lib/systole /etc/ha.d | sed 's/.*[.]//' | sort`)).toBe(
-    "hash\nkey",
-  );
+  // The daemon keeps the applied content of each secret file, for root alone.
+  const applied = "/var/lib/systole/secrets";
+  expect(await bravo.must(`find ${applied} -perm /077 -o ! -user root`)).toBe("");
+  const places = `${found} report /var/lib/systole /etc/ha.d | grep -v ^${applied}/`;
+  expect(await bravo.must(`${places} | sed 's/.*[.]//' | sort`)).toBe("hash\nkey");
 });
 
 it("takes users, passwords and certificates without a restart, and deletes the former files", async () => {

@@ -73,6 +73,7 @@ function moved(
     wish: { kind: "move", group: name, node, ...(forMs !== undefined && { forMs }) },
   });
   if (to !== undefined) return moveTo(to);
+  if (meant.length === 0) return unknownGroup(group, new Set(groups.map((one) => one.copyOf ?? one.key)));
   if (meant.some(({ copyOf }) => copyOf !== undefined)) {
     const spare = meant.filter(({ promotable, role, state }) => promotable && !role && state === "started");
     const [only] = spare;
@@ -148,8 +149,11 @@ export function judgeChange(
 function groupNamed(name: string, { groups }: PlacementRules): PlacementGroup | Refusal {
   const key = groupNames(groups).get(name);
   const group = groups.find((one) => one.name === key);
-  if (group !== undefined) return group;
-  const known = firstOnes(groups.map((one) => one.name)).join(", ") || "none";
+  return group ?? unknownGroup(name, new Set(groups.map((one) => one.name)));
+}
+
+function unknownGroup(name: string, groups: ReadonlySet<string>): Refusal {
+  const known = firstOnes([...groups]).join(", ") || "none";
   return { refused: `there is no group or resource ${name}; the groups are ${known}` };
 }
 

@@ -88,7 +88,7 @@ export function changedRules(
     ...(isSameData(rulesOf(one, after), rulesOf(other, before))
       ? []
       : ["weights, sites or attributes of nodes changed"]),
-    ...(isSameData(before.requests, after.requests) ? [] : ["requests that monitor resources changed"]),
+    ...(isSameData(before.requests, after.requests) ? [] : ["health checks changed"]),
     ...keysOfPlugins(installation).flatMap((key) =>
       isSameData(Reflect.get(before, key), Reflect.get(after, key)) ? [] : [`${key} changed`],
     ),

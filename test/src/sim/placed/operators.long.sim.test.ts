@@ -66,6 +66,7 @@ describe("requests of operators in a cluster with placement rules", () => {
       ok: false,
       reason: "there is no group or resource webb; the groups are web, mail, exporter",
     });
+    expect(asked("alpha", { kind: "move", group: "webb" })).toEqual(wrong);
   });
 
   it("move: refused when the node is offline, and not carried out later", () => {
