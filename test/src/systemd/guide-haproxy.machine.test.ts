@@ -79,7 +79,7 @@ systemctl reload haproxy`);
   });
 
   it("breaks no promise in simulated lives", async () => {
-    expect(await alpha.must("systole simulate --seed 1 --lives 20")).toContain("20 lives");
+    expect(await alpha.must("systole simulate --seed 1 --lives 20")).toContain("20 runs");
   });
 
   it("survives the loss of the machine", async () => {
@@ -148,7 +148,9 @@ systole sync web && systemctl reload haproxy && systole apply && systole ban web
 
     await alpha.must("systole keys rotate --all");
     await restore(charlie);
-    await expect.poll(() => charlie.must("systole status --json"), PATIENCE).toContain("compare the keys");
+    await expect
+      .poll(() => charlie.must("systole status --json"), PATIENCE)
+      .toContain("Packets arrive with an unknown key");
     // A test can restore a machine within deadtime, and alpha cannot read that it stops.
     await expect.poll(() => alpha.must("systole status"), PATIENCE).toMatch(/charlie +offline/);
     expect(await guide.type("keys")).toContain("charlie has joined");

@@ -61,7 +61,7 @@ it.each<[string, Scene, RegExp]>([
   [
     "stop",
     { obstructed: ["bravo", "charlie"] },
-    /no other node can serve web: bravo cannot serve it: no link/,
+    /no other node can serve web: bravo cannot serve it \(no link\)/,
   ],
   ["node standby BRAVO", ONE, /afterwards a failure of alpha stops db and web/],
   ["node standby charlie", ONE, /^$/],

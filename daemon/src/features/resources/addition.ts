@@ -78,7 +78,9 @@ export async function additionOf(machine: Machine, wanted: Wanted, change: FileC
     entries.push(rules.followerEntries(database.group, group));
   let text = withEntries(change.text, rules.sectionsOf(entries));
   if (isGrowing) text = withResources(text, { group, addresses, services, settings });
-  if (wanted.everywhere === true || (database !== undefined && text !== change.text))
+  // A timer would fire on a warm standby too.
+  const hasTimer = services.some((name) => name.endsWith(".timer"));
+  if (wanted.everywhere === true || hasTimer || (database !== undefined && text !== change.text))
     text = withoutWarm(text, group);
   if (wanted.everywhere === true) {
     if (database !== undefined || others.length === 0) throw new Error(rules.NOT_EVERYWHERE);

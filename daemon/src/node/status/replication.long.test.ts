@@ -96,6 +96,6 @@ it("a failover is not safe while no standby can serve the address", () => {
   expect(seen("bravo")).toMatchObject({ isFailoverSafe: true });
   expect(seen("bravo", "charlie")).toMatchObject({
     isFailoverSafe: false,
-    why: "web could not follow, because bravo cannot serve it: no link",
+    why: "web could not follow, because bravo cannot serve it (no link)",
   });
 });
