@@ -14,7 +14,7 @@ import { untilVoting } from "../../node/control/until-voting.js";
 import { askNode, fewAtOnce, unlessDaemonIsDown } from "../../node/peers/ask-nodes.js";
 import { askEveryNode, inSteps, StepFailure } from "../../node/peers/every-node.js";
 import { boxesFor } from "../../node/peers/secret-box.js";
-import { withWitness } from "../../node/reconfigure/quorum-edits.js";
+import { withoutListedTieBreaker, withWitness } from "../../node/reconfigure/quorum-edits.js";
 import type { StatusDocument } from "../../node/status/status-schema.js";
 import { loadRequestApply } from "../apply/index.js";
 import { whyLocked } from "../jobs/index.js";
@@ -146,13 +146,15 @@ async function add(
     const stored = await ask({ ask: "store", ...secrets }, v.boolean());
     const edit = { url, cluster, hasCa: ca !== undefined };
     const { askInUse, applyEdit } = await loadRequestApply();
+    const applyBoth = async (): Promise<ApplyAnswer> => {
+      const how = { ...options, beforeChange };
+      const first = await applyEdit(machine, (text) => withoutListedTieBreaker(text, edit), how, terminal);
+      return first.ok
+        ? applyEdit(machine, (text, haDir) => withWitness(text, edit, haDir), how, terminal)
+        : first;
+    };
     answer = (await askInUse(machine, runDir))?.revision
-      ? await applyEdit(
-          machine,
-          (text, haDir) => withWitness(text, edit, haDir),
-          { ...options, beforeChange },
-          terminal,
-        )
+      ? await applyBoth()
       : await editEachNode(machine, edit, [...nodes.keys()].toReversed(), { ...options, beforeChange, show });
     if (!answer.ok) return answer;
     const changed = answer.changed === true || [...stored.values()].includes(true);

@@ -26,6 +26,15 @@ export function withWitness(text: string, edit: WitnessEdit, haDirectory: string
   return withSettings(text, (document) => addWitness(document, edit, haDirectory)).replace(SERVES_ALONE, "");
 }
 
+/** A list of nodes must go before a witness comes. Otherwise a listed node and the witness's choice could both serve during the rolling restart. */
+export function withoutListedTieBreaker(text: string, edit: WitnessEdit): string {
+  return withSettings(text, (document) => {
+    refuseOtherArbiter(document, edit);
+    if (Array.isArray(optionsOf(document, MAJORITY)["tieBreaker"]))
+      document.deleteIn(["plugins", positionOf(document, MAJORITY), "with", "tieBreaker"]);
+  });
+}
+
 interface Settings {
   readonly plugins?: readonly { readonly use: string; readonly with?: Readonly<Record<string, unknown>> }[];
   readonly quorum?: readonly string[];

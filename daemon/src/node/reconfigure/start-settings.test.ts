@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { parse, stringify } from "yaml";
 import { machine } from "../../testkit/real-machine.js";
 import { mixingOf } from "./mixed-settings.js";
+import { withoutListedTieBreaker, withWitness } from "./quorum-edits.js";
 import { changesBetween, fingerprintOf, startSettingsFor, textFor, withChanges } from "./start-settings.js";
 
 const media = (...names: string[]) =>
@@ -96,6 +97,19 @@ describe("old and new settings side by side", () => {
     ["store: a", "store: b", "cannot change while the groups run"],
   ])("are refused from %j to %j", (before, after, words) => {
     expect(mixing(before, after).refusal).toContain(words);
+  });
+
+  it("lead from a list of tie-breakers to a witness in two steps", () => {
+    const listed = "plugins:\n  - { use: quorum-majority, with: { tieBreaker: [a] } }\nquorum: [majority]\n";
+    const edit = { url: "http://w/", cluster: "c", hasCa: false };
+    const added = (text: string) => withWitness(text, edit, "/etc");
+    const between = withoutListedTieBreaker(listed, edit);
+    expect(mixing(listed, added(listed)).refusal).toContain("one quorum replaces another");
+    expect([mixing(listed, between).refusal, mixing(between, added(between)).refusal]).toEqual([
+      undefined,
+      undefined,
+    ]);
+    expect(withoutListedTieBreaker(added(between), edit)).toBe(added(between));
   });
 
   it("need --force if the only broker gets other settings", () => {
