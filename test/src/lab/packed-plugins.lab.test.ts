@@ -134,7 +134,7 @@ describeInLab("a packed plugin", () => {
     expect(result).toMatchObject({
       code: 1,
       changed: false,
-      reason: expect.stringMatching(/on bravo, .*no bulb.*undone/),
+      reason: expect.stringMatching(/was undone, because bravo .*no bulb/),
     });
     expect(["alpha", "bravo"].map((name) => lab.node(name).read(YAML_FILE))).toEqual([before, before]);
     expect(await recorded("bravo")).toBe(digestIn(before));

@@ -15,6 +15,7 @@ import { newAlert } from "../problems/problems.js";
 import { type Report, wantedIn } from "./decide.js";
 import { fetchRevision } from "./fetch-revision.js";
 import { fitnessOf, heardPeers, judge } from "./new-daemon.js";
+import { pluginChanges } from "./plugin-changes.js";
 import { type Probation, ProbationFile } from "./probation-file.js";
 import type { RevisionKeeper } from "./revision-keeper.js";
 import { type Candidate, type Revision, type SharedState, recordedIn, writeState } from "./revision.js";
@@ -193,9 +194,23 @@ export class Follower {
     const serves = policy.groups.some(({ owner, state }) => owner === self && state === "started");
     // As a coordinator it would place groups by outdated rules.
     const stays = partly.ok || serves || !isWanted();
+    if (!stays) await this.restartForPlugins(revision);
     this.fail(revision, reason, stays ? STAYS : LEAVES);
     if (!stays) void handle.stop();
     return stays ? 0 : Infinity;
+  }
+
+  /**
+   * A node that was away while a plugin came, and a group began to use it, can run the groups only with a new daemon. It serves nothing, so it need not
+   * wait for its turn. Resolves only if this daemon stays.
+   */
+  private async restartForPlugins(current: Revision): Promise<void> {
+    const { configuration, requests } = this.context;
+    const { change, settings = [] } = await configuration.consider(undefined, { revision: current });
+    if (change?.blockers.length !== 0 || settings.flatMap(pluginChanges).length === 0) return;
+    if ((await this.keeper.keep({ current }, false)) !== undefined) return;
+    const { ok } = await requests.restart({ isExamined: true, mayStartAnew: true });
+    if (ok) await new Promise(() => undefined);
   }
 
   private async restart(
