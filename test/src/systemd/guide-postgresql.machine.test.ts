@@ -35,6 +35,8 @@ it("makes a cluster that switches over, and fails over when the primary loses it
   const [primary, last] = isPrimary ? [alpha, charlie] : [charlie, alpha];
   const streamed = await last.must(sql("select received_tli from pg_stat_wal_receiver"));
   await primary.cutPower();
+  const status = async () => (await last.run("systole status --check")).stdout;
+  await expect.poll(status, { timeout: 60_000 }).toContain(`${primary.name} is offline`);
   await last.must(`systole node delete bravo ${primary.name} --force --accept-loss`);
   const offer = async () => Object.values(await last.run(`systole promote db ${last.name}`)).join(" ");
   await expect.poll(offer, { timeout: 60_000 }).toContain(`${last.name} is at timeline ${streamed.trim()},`);
