@@ -1,4 +1,4 @@
-// All bounds of the engine. docs/reference/limits.md is made from those that are marked.
+// All bounds of the engine. docs/reference/limits.md lists the marked ones.
 
 export const LIMITS = {
   /** Sent messages that are kept for retransmission, as many as in heartbeat 3.0.6. A peer that asks for an older one is told that it is gone. */

@@ -48,7 +48,7 @@ export async function examineCloud(
   const cloud = await builtInCloud(machine, name, { ...given, ...token });
   if (cloud === undefined)
     throw new Error(
-      `--cloud ${name}: Systole has no plugin for that cloud; docs/recipes/clouds.md has those that it has, and recipes for others`,
+      `--cloud ${name}: Systole has no plugin for that cloud; docs/recipes/clouds.md lists the supported clouds, and has recipes for others`,
     );
   // Outside a daemon, plugins know the machine by this name.
   const [node, signal] = [machine.system.hostname().toLowerCase(), timeLimit(machine.clock, ASK_MS)];

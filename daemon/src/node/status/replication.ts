@@ -127,8 +127,11 @@ export function positionText({ timeline, position }: Copy): string | undefined {
 
 /** An operator chooses the next primary by these. Undefined: no replica knows its position. */
 export function positionsOf(copies: readonly Copy[]): string | undefined {
-  const known = copies.filter((copy) => positionText(copy) !== undefined);
-  return known.map((copy) => `${copy.node} is at ${positionText(copy)}`).join("; ") || undefined;
+  const known = copies.flatMap((copy) => {
+    const position = positionText(copy);
+    return position === undefined ? [] : `${copy.node} is at ${position}`;
+  });
+  return known.join("; ") || undefined;
 }
 
 /** Why a standby without `mayLead` cannot be promoted. */

@@ -130,7 +130,7 @@ const OwnKeys = mapping({
   ),
   plugins: optional(
     list(PluginEntry, SYSTOLE_YAML_LIMITS.plugins, "plugins can be named"),
-    "Plugins to load besides those that the configuration needs anyway, e.g. `[{ use: quorum-majority }]`. They register in this order. A plugin of your own is loaded only if it is named here. See docs/reference/plugins.md.",
+    "Additional plugins to load, e.g. `[{ use: quorum-majority }]`. They register in this order. A plugin of your own is loaded only if it is named here. See docs/reference/plugins.md.",
   ),
   transports: optional(
     names(SYSTOLE_YAML_LIMITS.transports),
