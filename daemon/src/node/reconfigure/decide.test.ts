@@ -36,6 +36,14 @@ it("makes a candidate current when all living nodes run it and the cluster is at
     expect(decide(TRIED, given)).toEqual({ current: CANDIDATE.revision });
 });
 
+it("does not wait until the deadline for unrest that began with a new daemon", () => {
+  const patient = { ...TRIED, candidate: { ...CANDIDATE, restWithinMs: 160_000 } };
+  const unrest = { isAtRest: false, adoptedMs: 20_000 };
+  expect(decide(patient, facts(["waiting", "waiting"], unrest))).toBe(patient);
+  const first = decide(patient, facts(["waiting", "waiting"]));
+  expect(decide(first, facts(["waiting", "running"], unrest)).restarting).toBe("alpha");
+});
+
 it("goes on with the second step of a change", () => {
   const next = revision("3", "2");
   expect(decide({ ...TRIED, candidate: { ...CANDIDATE, next } }, facts(RUNNING))).toEqual({

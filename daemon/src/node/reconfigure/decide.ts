@@ -19,6 +19,9 @@ import * as v from "valibot";
 import { lostAmong, whyUnserved } from "./lost-groups.js";
 import { type Candidate, type Revision, type SharedState, goalOf } from "./revision.js";
 
+/** How long a change waits for the end of unrest that its groups have not caused. Such unrest may last, for example while a plugin does not load. */
+export const UNREST_MS = 20_000;
+
 /** What a node says about the revision that the record wants it to run. */
 export const Report = v.object({
   revision: v.string(),
@@ -72,7 +75,9 @@ export function decide(state: SharedState, facts: Facts): SharedState {
     .filter((node) => stageOf(node) === "waiting")
     .toReversed()
     .toSorted((one, other) => load(one) - load(other));
-  if (turn !== undefined) return { ...state, restarting: turn };
+  // The groups have had their time before the first turn.
+  const restWithinMs = Math.min(candidate.restWithinMs, UNREST_MS);
+  if (turn !== undefined) return { ...state, candidate: { ...candidate, restWithinMs }, restarting: turn };
   const { revision, next } = candidate;
   return { ...idle, current: revision, candidate: next && { ...candidate, revision: next, next: undefined } };
 }

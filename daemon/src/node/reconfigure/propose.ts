@@ -17,6 +17,7 @@ import { livingNodes, unheardNodes } from "../peers/living-peers.js";
 import type { SettingChange } from "./change-log.js";
 import type { RevisionCheck } from "./check-revision.js";
 import { type Change, type Examined, changesSomething, obstaclesInCluster } from "./configuration-change.js";
+import { UNREST_MS } from "./decide.js";
 import { addressesIn } from "./edit-systole-yaml.js";
 import type { Follower } from "./follower.js";
 import { type Baseline, baselineOf } from "./lost-groups.js";
@@ -46,8 +47,6 @@ const REACH = { withinMs: 15_000, everyMs: 100 } as const;
 const DEADLINE_MS = 180_000;
 /** @limit Configuration: Further time for each node, if the change needs new daemons. It is undone. */
 const RESTART_MS = 60_000;
-/** A cluster that was not at rest before a change may never come to rest, so the change waits only this long for that. */
-const UNREST_MS = 20_000;
 
 /** Stops the nodes that a change deletes, when all others have accepted it. Resolves to a refusal, or to more that is recorded. */
 export type StopDeleted = () => Promise<Answer | MemberChange>;
@@ -195,9 +194,10 @@ export class Proposer {
     const state = this.isTried(proposal)
       ? { current, candidate: this.candidateOf(steps, how.undo === false ? undefined : baseline, proposal) }
       : { current: goal, candidate: undefined };
-    // A joining node starts only after the answer, and a change that moves nothing does not wait for an unrest that has another cause.
-    const awaitsRest =
-      members.join === undefined && !this.cutsOff(proposal) && (changesSomething(change) || policy.stable);
+    // A change that moves nothing does not wait for unrest that has another cause. For a candidate, the coordinator waits a short while.
+    const isRestDue = changesSomething(change) || (policy.stable && state.candidate === undefined);
+    // A joining node starts only after the answer.
+    const awaitsRest = isRestDue && members.join === undefined && !this.cutsOff(proposal);
     const answer = await writeState(handle, { ...base?.state, ...state }, base, signal, {
       ...members,
       ...stopped,
