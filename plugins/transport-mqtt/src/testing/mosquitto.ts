@@ -13,7 +13,8 @@ import { MqttConfig, type MqttConfigInput, readCredentials } from "../broker-con
 import { MqttTransport } from "../mqtt-transport.js";
 
 const PROGRAM = ["/usr/sbin/mosquitto", "/usr/local/sbin/mosquitto"].find((path) => existsSync(path));
-const READY_WITHIN_MS = 5000;
+/** Only ends a start that hangs. On a busy machine, mosquitto takes seconds to open a listener for WebSockets. */
+const READY_WITHIN_MS = 60_000;
 
 /** The reason to skip tests if mosquitto is not installed. Undefined on the build server, where a missing mosquitto fails the tests. */
 export const WITHOUT_MOSQUITTO =
