@@ -12,7 +12,7 @@ import {
   schemaOf,
   SystoleError,
 } from "./index.js";
-import { contractFor, runContract, testContract, TestHost } from "./testkit/index.js";
+import { contractFor, runContract, testContract, type TestFunction, TestHost } from "./testkit/index.js";
 import { secret } from "./node/index.js";
 
 const resource = { name: "lamp", args: [], parameters: {} };
@@ -129,11 +129,16 @@ it("parses parameters and secrets, and leaves a resource alone whose parameters 
   expect(await agent.status(wrong, signal)).toMatchObject({ ok: false, kind: "unknown" });
 });
 
-await testContract(
-  it,
-  definePlugin({
+it("makes a class pass the contract, except for the cases of methods that it lacks", async () => {
+  const plugin = definePlugin({
     name: "lamp",
     runtimes: ["node"],
     register: (host) => host.provide(ResourceAgent, "lamp", { useClass: Lamp }),
-  }),
-);
+  });
+  const cases = new Map<string, Parameters<TestFunction>[2]>();
+  await testContract((name, _limit, run) => cases.set(name, run), plugin);
+  const skipped: string[] = [];
+  for (const [name, run] of cases) await run({ skip: () => skipped.push(name) });
+  expect(skipped).toContainEqual(expect.stringContaining("promote"));
+  expect(skipped.length).toBeLessThan(cases.size);
+});
