@@ -9,3 +9,4 @@ plugins:
       marginMs: 500
 quorum: [witness]
 isolation: release
+addresses: { early-takeover: off } # a node waits for the vote of the witness

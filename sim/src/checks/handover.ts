@@ -49,6 +49,8 @@ export class HandoverCheck implements Observer {
       const { action, resource } = effect;
       if (action === "stop") this.stops(node, effect);
       if (action === "stop" || action === "adopt") this.inherited.delete(node.name);
+      // A node without quorum lets its stateless groups fall silent, and resumes them with a start.
+      if (action === "warm") this.inherited.get(node.name)?.delete(resource);
       if (effect.handover === true) this.handsOver(node, resource);
       if (action === "start" && this.inherited.get(node.name)?.has(resource) === true)
         this.complain(node, `starts ${resource}, which its last daemon has left running`);

@@ -206,9 +206,9 @@ describeInLab("docs/guides/migrate-from-keepalived.md", () => {
   );
 
   it("one master remains after a partition", LONG, async () => {
-    for (const name of NODE_NAMES) await sh(name, "iptables -A INPUT -p udp -j DROP");
+    await lab.inject({ kind: "cut", left: "master", right: "cluster1" });
     await expect.poll(() => lastNotice("cluster1"), WAIT).toContain("MASTER");
-    for (const name of NODE_NAMES) await sh(name, "iptables -F INPUT");
+    await lab.inject({ kind: "mend" });
     await joined(lab, "master");
     await expectStates("MASTER", "BACKUP");
   });

@@ -21,10 +21,11 @@ function withRestarts(life: LifeInit, seed: number): LifeInit {
 
 // Lives with placement rules take ten times as long.
 it.each([
-  ["clusters whose groups have a home node", undefined, 5],
-  ["clusters with placement rules", "placed", 1],
-] as const)("%s keep their promises", (_what, kind, count) => {
-  for (const seed of seeds(firstSeeds(count))) {
+  // In the last life, a new daemon has no quorum at first.
+  ["clusters whose groups have a home node", undefined, [...firstSeeds(5), 456_755_926]],
+  ["clusters with placement rules", "placed", firstSeeds(1)],
+] as const)("%s keep their promises", (_what, kind, fixed) => {
+  for (const seed of seeds(fixed)) {
     const life = lifeOfSeed(seed, AUTHENTICATOR, kind);
     expect(live(withRestarts(life, seed)).complaints, `seed ${seed}`).toEqual([]);
   }
