@@ -120,3 +120,16 @@ it.each([
   await cluster.pass(2000);
   expect(cluster.servers()).toEqual(servers);
 });
+
+it.each([
+  ["on", true],
+  ["off", false],
+])("with `early-takeover: %s`, a node without quorum keeps a silent address: %s", async (key, keeps) => {
+  const cluster = await daemons(3);
+  await applyKeys(cluster.alpha, `addresses: { early-takeover: ${key} }`);
+  await cluster.pass(30_000);
+  isolate(cluster.alpha);
+  await cluster.until(() => cluster.servers().includes("bravo"));
+  await cluster.pass(5000);
+  expect(cluster.alpha.card.silent.has(ADDRESS)).toBe(keeps);
+});

@@ -28,15 +28,15 @@ export class EarlyRules {
   /** A short deadtime leaves nothing to gain, and no time to fall silent. */
   private readonly isPossible: boolean;
 
-  constructor({ keepaliveMs, deadMs = 0, quorum = false, fencing }: PolicyInit) {
+  constructor({ keepaliveMs, deadMs = 0, quorum = false, fencing, earlyTakeover }: PolicyInit) {
     const missingMs = deadMs - patienceOf(keepaliveMs, deadMs, quorum).silentAfterMs;
     const earliestMs = keepaliveMs + LIMITS.lateMs + LIMITS.silentRounds * LIMITS.probeRoundMs;
     this.yieldMs = missingMs / 2;
     this.roundMs = Math.min(LIMITS.probeRoundMs, missingMs / 2);
-    this.isPossible = !fencing && earliestMs < deadMs / 2;
+    this.isPossible = earlyTakeover === true && !fencing && earliestMs < deadMs / 2;
   }
 
-  /** Whether two nodes may answer for the group's addresses for a moment. */
+  /** Whether two nodes may answer for the group's addresses for a moment. A silent address still serves the clients that know its node. */
   allowOverlap({ isStateless, copyOf, resources }: GroupSpec): boolean {
     if (!this.isPossible || isStateless !== true || copyOf !== undefined) return false;
     const addresses = resources.filter(({ isAddress }) => isAddress);

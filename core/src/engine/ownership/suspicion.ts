@@ -110,7 +110,7 @@ export class Suspicion {
   /** The group runs here, and the only peer may have taken it over early without being able to say so. */
   mayBeTakenUnheard(group: GroupClaim, nodes: readonly NodeView[]): boolean {
     const isOwn = group.takenFrom === undefined && group.runningHere();
-    return this.init.policy.earlyTakeover === true && isPair(nodes) && isOwn && this.mayOverlap(group);
+    return isPair(nodes) && isOwn && this.mayOverlap(group);
   }
 
   /** Called in each full step, before the groups are decided. */
@@ -221,7 +221,7 @@ export class Suspicion {
         watch.addresses = addresses;
         if (watch.absence === undefined) watch.askAtMs = 0;
       }
-      const isPossible = policy.earlyTakeover === true && isLive(peer) && all.length === addresses.length;
+      const isPossible = isLive(peer) && all.length === addresses.length;
       watch.mayGoEarly = isPossible && served.some((group) => this.mayOverlap(group));
     }
   }
