@@ -67,7 +67,8 @@ async function initAndJoin(
     for (const file of ["ha.cf", "authkeys", "haresources"]) node.remove(`/etc/ha.d/${file}`);
   const address = `${CLUSTER_ADDRESS}/24`;
   await formCluster(lab, {
-    init: ["--preset", "lan", "--interface", "eth0", "--address", address, "--service", service],
+    // On a slow machine, the restarts for the timings below take longer than the deadtime of `lan`.
+    init: ["--preset", "vm", "--interface", "eth0", "--address", address, "--service", service],
     apply: `groups: { web: { resources: [${address}/eth0, ${service}], prefer: [master, cluster1], failback: auto, warm: true } }`,
   });
   const { keepaliveMs, deadAfterMs } = TIMINGS[timings];
@@ -77,7 +78,7 @@ async function initAndJoin(
   const times = { keepalive: `${keepaliveMs}ms`, deadtime: `${deadAfterMs}ms` };
   editConfiguration(
     lab.node("master"),
-    JSON.stringify({ timings: times, ...(hasSecondNetwork && { nodes, media }) }),
+    JSON.stringify({ preset: "lan", timings: times, ...(hasSecondNetwork && { nodes, media }) }),
   );
   await lab.systole("master", "apply", "--force");
   await lab.servedBy("master");
