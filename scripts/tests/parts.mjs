@@ -80,7 +80,7 @@ export const PARTS = [
 ];
 
 /** The labs of `npm test`, by a part of their paths. They need only `PROGRAMS`. */
-export const GATE_LABS = ["/gate/", "/ocf-agent.", "/unit-agent.", "/account.", "/surface."];
+export const GATE_LABS = ["/gate/", "/account.", "/surface."];
 
 /** @type {(part: Part) => { include: string[], exclude: string[] }} */
 export const patternsOf = (part) => ({

@@ -1,7 +1,7 @@
-// A real PostgreSQL as `init` and `join` make it. test/src/databases has the faults of machines, which take longer.
+// A real PostgreSQL as `init` and `join` make it.
 import { expect, it, onTestFinished } from "vitest";
-import type { Machine } from "../databases/database.js";
-import { NativeLab } from "../databases/native-lab.js";
+import type { Machine } from "./database.js";
+import { NativeLab } from "./native-lab.js";
 import { sendSignal } from "../lab-kit/host.js";
 import { describeInLab } from "../lab-kit/in-lab.js";
 import { TWO } from "../lab-kit/machine-files.js";
