@@ -25,7 +25,7 @@ export class EarlyRules {
   readonly roundMs: number;
   /** How long addresses may take to fall silent. An urgent stop still ends before deadtime after that. */
   readonly yieldMs: number;
-  /** A short deadtime leaves nothing to gain, and no time to fall silent. */
+  /** False if the early takeover is off, with fencing, or with a deadtime that is too short to gain anything or to fall silent. */
   private readonly isPossible: boolean;
 
   constructor({ keepaliveMs, deadMs = 0, quorum = false, fencing, earlyTakeover }: PolicyInit) {
